@@ -45,7 +45,7 @@ func newTopic(a *app) *cobra.Command {
 	for _, child := range c.Commands() {
 		addKafkaFlags(child, &t.kafka)
 	}
-	c.AddCommand(newTopicDescribe(a), newTopicAlter(a), newTopicTrim(a), newTopicProduce(a), newTopicConsume(a))
+	c.AddCommand(newTopicDescribe(a), newTopicAlter(a), newTopicTrim(a), newTopicProduce(a), newTopicConsume(a), newTopicCopy(a))
 	c.Example = `  kaasd topic create copy --partitions 6
   kaasd topic consume orders -o json | kaasd topic produce copy --format json --by-key`
 	return c

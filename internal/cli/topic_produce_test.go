@@ -37,7 +37,7 @@ func TestCopyByKeyPlacesRecordsAsProducersDo(t *testing.T) {
 	wantRun(t, env, dump, "topic produce same --format json", exit.OK, "")
 	wantRun(t, env, dump, "topic produce kept --format json", exit.OK, `warning: line \d+ goes to partition .*use --by-key .*`)
 	wantRun(t, env, dump, "topic produce one --format json", exit.Input, `stored lines: .*\n.* has no partition 1 .*use --by-key .*`)
-	wantRun(t, env, dump, "topic produce moved --format json --by-key", exit.OK, "")
+	wantRun(t, env, dump, "topic produce moved --format json --by-key", exit.OK, `note: line \d+ had offset .*`)
 	for partition := range 6 {
 		consume := fmt.Sprintf("topic consume --partition %d ", partition)
 		got := wantRun(t, env, "", consume+"moved", exit.OK, "")
@@ -45,7 +45,7 @@ func TestCopyByKeyPlacesRecordsAsProducersDo(t *testing.T) {
 			t.Errorf("partition %d: got %q, want %q", partition, got, want)
 		}
 	}
-	wantRun(t, env, dump, "topic produce kept --format json --partition 0", exit.OK, `warning: .*leave out --partition .*`)
+	wantRun(t, env, dump, "topic produce kept --format json --partition 0", exit.OK, `warning: .*leave out --partition .*\nnote: line 1 had offset 0 .*`)
 	wantRun(t, env, dump, "topic produce kept --by-key --partition 0", exit.Usage, `.*mutually exclusive`)
 }
 

@@ -47,9 +47,8 @@ type topicProduce struct {
 func newTopicProduce(a *app) *cobra.Command {
 	t := &topicProduce{app: a}
 	c := &cobra.Command{
-		Use:        "produce NAME",
-		SuggestFor: []string{"copy"},
-		Short:      "write a record for each line of stdin",
+		Use:   "produce NAME",
+		Short: "write a record for each line of stdin",
 		Long: `Write a record for each line of stdin. The command stops at the first bad line or
 rejected record, and succeeds only if the broker has acknowledged every record.
 After a failure, it says which lines are stored.

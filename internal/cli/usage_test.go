@@ -11,7 +11,6 @@ func TestTaskWithoutCommandPointsToTheHelpThatExplainsIt(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
 		"group import g":  "group reset", // not export, which is the most similar word
-		"topic copy a b":  "topic produce",
 		"profile add one": "profile save",
 	} {
 		wantRun(t, nil, "", command, exit.Usage, `kaasd: unknown command .* \(see kaasd `+want+` --help\)`)

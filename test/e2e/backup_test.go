@@ -40,10 +40,13 @@ type backupSite struct {
 }
 
 func newBackupSite(t *testing.T) *backupSite {
+	return backupSiteOf(t, harness.RunSingleNode(t, "--quota-model=kafka", "--group-initial-rebalance-delay-ms=0"))
+}
+
+func backupSiteOf(t *testing.T, b *harness.Broker) *backupSite {
 	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "storage.md"))
 	harness.Must(t, err)
-	s := &backupSite{t: t, store: harness.RunMinIO(t)}
-	s.Broker = harness.RunSingleNode(t, "--quota-model=kafka", "--group-initial-rebalance-delay-ms=0")
+	s := &backupSite{Broker: b, t: t, store: harness.RunMinIO(t)}
 	_, s.guide, _ = strings.Cut(string(page), "\n### Hourly backups\n")
 	home := t.TempDir()
 	harness.Must(t, os.Symlink(s.Binary, filepath.Join(home, "kaasd")))

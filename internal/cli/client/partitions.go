@@ -31,6 +31,11 @@ type Partition struct {
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Index) }
 
+// SameTopic reports whether two partitions are known to be of one topic, under whichever names.
+func (p Partition) SameTopic(other Partition) bool {
+	return p.topicID != [16]byte{} && p.topicID == other.topicID
+}
+
 // Partitions returns the partitions of a topic in order. It does not create the topic.
 func (c *Cluster) Partitions(ctx context.Context, topic string) ([]Partition, error) {
 	detail, err := c.topicDetail(ctx, topic)

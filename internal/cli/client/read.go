@@ -31,12 +31,20 @@ var decompressor = kgo.DefaultDecompressor()
 // passed an offset whose record was aborted or compacted away.
 func (c *Cluster) Read(ctx context.Context, p Partition, from int64, uncommitted bool) iter.Seq2[*kgo.Record, error] {
 	end := p.Stable
+	isolation := kgo.ReadCommitted()
 	if uncommitted {
 		end = p.End
+		isolation = kgo.ReadUncommitted()
 	}
 	return func(yield func(*kgo.Record, error) bool) {
 		for offset := from; offset < end; {
-			records, next, err := c.fetchWithRetries(ctx, &p, offset, uncommitted)
+			var records []*kgo.Record
+			next, err := c.Fetch(ctx, &p, offset, uncommitted, func(data *kmsg.FetchResponseTopicPartition) (int64, error) {
+				opts := kgo.ProcessFetchPartitionOpts{Topic: p.Topic, Partition: p.Index, Offset: offset, IsolationLevel: isolation}
+				decoded, next := kgo.ProcessFetchPartition(opts, data, decompressor, nil)
+				records = decoded.Records
+				return next, decoded.Err
+			})
 			if err != nil {
 				yield(nil, err)
 				return
@@ -51,47 +59,47 @@ func (c *Cluster) Read(ctx context.Context, p Partition, from int64, uncommitted
 	}
 }
 
-// fetchWithRetries returns the records at an offset and the higher offset that follows
-// them. It updates p.Leader.
-func (c *Cluster) fetchWithRetries(ctx context.Context, p *Partition, offset int64, uncommitted bool) ([]*kgo.Record, int64, error) {
+// Decoder takes the batches of a response, and returns the offset after those that it could decode.
+type Decoder func(*kmsg.FetchResponseTopicPartition) (next int64, err error)
+
+// Fetch requests the batches at an offset until decode returns a higher one. It updates p.Leader.
+func (c *Cluster) Fetch(ctx context.Context, p *Partition, offset int64, uncommitted bool, decode Decoder) (next int64, err error) {
 	request := fmt.Sprintf("the request for offset %d of %s", offset, p)
 	for deadline := time.Now().Add(stallTimeout); ; {
-		f, err := c.fetch(ctx, *p, offset, uncommitted)
-		code, rejected := errors.AsType[*kerr.Error](err)
+		f, err := c.fetch(ctx, *p, offset, uncommitted, decode)
 		switch {
 		case err == nil && f.next > offset:
-			return f.records, f.next, nil
+			return f.next, nil
 		case err == nil && f.throttle > 0:
 			deadline = time.Now().Add(f.throttle + stallTimeout)
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			return nil, 0, fmt.Errorf("%s no longer has offset %d of %s: it was deleted, or the log was truncated, before it was read",
+			return 0, fmt.Errorf("%s no longer has offset %d of %s: it was deleted, or the log was truncated, before it was read",
 				c.Address, offset, p)
 		case exit.Code(err) == exit.Input:
-			return nil, 0, fmt.Errorf("cannot decode offset %d of %s on %s: %v", offset, p, c.Address, err)
-		case rejected && !code.Retriable:
-			return nil, 0, c.RequestError(request, err)
+			return 0, fmt.Errorf("cannot decode offset %d of %s on %s: %v", offset, p, c.Address, err)
+		case IsFinal(err):
+			return 0, c.RequestError(request, err)
 		case err == nil:
 			err = errors.New("the responses have no records")
 		default:
 			c.refreshLeader(ctx, p)
 		}
 		if time.Now().After(deadline) {
-			return nil, 0, c.RequestError(request, err)
+			return 0, c.RequestError(request, err)
 		}
 		if !ctxtime.Sleep(ctx, 100*time.Millisecond) {
-			return nil, 0, ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }
 
 type fetched struct {
-	records  []*kgo.Record
 	next     int64
 	throttle time.Duration
 }
 
 // fetch sends one request. Records that cannot be decoded give the code exit.Input.
-func (c *Cluster) fetch(ctx context.Context, p Partition, offset int64, uncommitted bool) (fetched, error) {
+func (c *Cluster) fetch(ctx context.Context, p Partition, offset int64, uncommitted bool, decode Decoder) (fetched, error) {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.Partition = p.Index
 	partition.FetchOffset = offset
@@ -101,10 +109,8 @@ func (c *Cluster) fetch(ctx context.Context, p Partition, offset int64, uncommit
 	req.MinBytes = 1
 	req.MaxBytes = fetchBytes
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: p.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	opts := kgo.ProcessFetchPartitionOpts{Topic: p.Topic, Partition: p.Index, Offset: offset}
 	if !uncommitted {
 		req.IsolationLevel = 1
-		opts.IsolationLevel = kgo.ReadCommitted()
 	}
 	resp, err := req.RequestWith(ctx, c.Broker(int(p.Leader)))
 	if err != nil {
@@ -118,13 +124,11 @@ func (c *Cluster) fetch(ctx context.Context, p Partition, offset int64, uncommit
 	if err := kerr.ErrorForCode(data.ErrorCode); err != nil {
 		return f, err
 	}
-	decoded, next := kgo.ProcessFetchPartition(opts, data, decompressor, nil)
-	f.records = decoded.Records
-	f.next = next
-	if next > offset {
+	f.next, err = decode(data)
+	if f.next > offset {
 		return f, nil // the next request meets a damaged batch again
 	}
-	return f, exit.Wrap(exit.Input, decoded.Err)
+	return f, exit.Wrap(exit.Input, err)
 }
 
 func (c *Cluster) refreshLeader(ctx context.Context, p *Partition) {

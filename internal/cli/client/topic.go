@@ -40,6 +40,28 @@ func (c *Cluster) CreateTopic(ctx context.Context, t Topic, configs map[string]*
 	return c.RequestError(request, err)
 }
 
+// ValidateTopic checks that CreateTopic would succeed, and returns the values of all configs
+// that the topic would have.
+func (c *Cluster) ValidateTopic(ctx context.Context, t Topic, configs Configs) (map[string]string, error) {
+	request := "the creation of topic " + t.Name
+	results, err := c.admin().ValidateCreateTopics(ctx, t.Partitions, t.Replicas, configs, t.Name)
+	r := results[t.Name]
+	switch {
+	case r.Err != nil:
+		return nil, c.rejection(request, r.Err, r.ErrMessage)
+	case err != nil:
+		return nil, c.RequestError(request, err)
+	case len(r.Configs) == 0:
+		return nil, fmt.Errorf("%s does not say which configs topic %s would have "+
+			"(allow DescribeConfigs on it, or create it first)", c.Address, t.Name)
+	}
+	values := map[string]string{}
+	for key, config := range r.Configs {
+		values[key] = config.MaybeValue()
+	}
+	return values, nil
+}
+
 // DeleteTopic deletes a topic and its records.
 func (c *Cluster) DeleteTopic(ctx context.Context, name string) error {
 	request := "the deletion of topic " + name

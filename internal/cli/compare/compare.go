@@ -270,14 +270,14 @@ func (c *Comparison) topic(ctx context.Context, name string) []client.Partition 
 	return sources
 }
 
-// dataConfigs decide which records a topic holds, so they count even if a topic inherits them.
-var dataConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes", "message.timestamp.type"}
+// DataConfigs decide which records a topic holds, so they count even if a topic inherits them.
+var DataConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes", "message.timestamp.type"}
 
 func (c *Comparison) configs(subject string, source, target []client.TopicConfig) {
 	items := func(value string) []string { return slices.Sorted(strings.SplitSeq(value, ",")) }
 	for _, s := range source {
 		t := client.FindConfig(target, s.Key)
-		relevant := s.Source == "topic" || t.Source == "topic" || slices.Contains(dataConfigs, s.Key)
+		relevant := s.Source == "topic" || t.Source == "topic" || slices.Contains(DataConfigs, s.Key)
 		replication := strings.HasSuffix(s.Key, ".replicas") || s.Key == "unclean.leader.election.enable"
 		if relevant && !replication && !slices.Equal(items(s.Value), items(t.Value)) {
 			c.add(Gap, subject, "%s is %q on the source and %q on the target", s.Key, s.Value, t.Value)

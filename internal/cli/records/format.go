@@ -82,7 +82,8 @@ func parseJSON(line []byte) (*kgo.Record, error) {
 	if fields["value"] == nil {
 		return nil, errors.New(`missing field "value" (use null for a tombstone)`)
 	}
-	r := &kgo.Record{Partition: anyPartition}
+	r := &kgo.Record{Partition: anyPartition, Offset: -1}
+	_ = json.Unmarshal(fields["offset"], &r.Offset) // only for a note, so any value passes
 	if r.Key, r.Value, err = parsePair(fields); err != nil {
 		return nil, err
 	}

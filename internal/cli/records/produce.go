@@ -129,12 +129,20 @@ func (p *production) send(ctx context.Context, in io.Reader) error {
 
 func (p *production) produce(ctx context.Context, line int, r *kgo.Record) {
 	r.Context = withPartition(ctx, r.Partition)
+	original := r.Offset
+	finish := func(r *kgo.Record, err error) {
+		if err == nil && p.JSON && original >= 0 && r.Offset != original {
+			p.notes.once("note: line %d had offset %d and now has %d, so the source's group offsets do not fit this topic "+
+				"(kaasd topic copy moves groups too)", line, original, r.Offset)
+		}
+		p.delivery.finish(line, r, err)
+	}
 	if !p.destination.mayBeTooLarge(r) {
-		p.cluster.Produce(ctx, r, func(r *kgo.Record, err error) { p.delivery.finish(line, r, err) })
+		p.cluster.Produce(ctx, r, finish)
 		return
 	}
 	// The client reports a record that is too large later, and would send the next lines meanwhile.
-	p.delivery.finish(line, r, p.cluster.ProduceSync(ctx, r).FirstErr())
+	finish(r, p.cluster.ProduceSync(ctx, r).FirstErr())
 }
 
 func (p *production) noteEffects(line int, r *kgo.Record) {

@@ -1,0 +1,186 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/topiccopy"
+	"kaasd/internal/storage/vfs"
+)
+
+type topicCopy struct {
+	*app
+	options             topiccopy.Options
+	source, target      client.Options
+	backup, fromProfile string
+	set, unset          []string
+	all, dryRun         bool
+}
+
+func newTopicCopy(a *app) *cobra.Command {
+	t := &topicCopy{app: a}
+	c := &cobra.Command{
+		Use:   "copy [NAME...]",
+		Short: "copy topics and their groups' positions from a backup or another cluster",
+		Long: `Copy the configs and committed records of topics, and verify them. The records get new
+offsets, and each group's position moves with them. After an interruption, run the same
+command again. If the target's login is in a namespace, names lose their tenant's prefix.`,
+		Example: `  kaasd topic copy shop.orders --from-backup kaasd-backup --command-config admin.properties
+  kaasd topic copy --all --from-bootstrap old-kafka:9092 --command-config shop.properties`,
+		RunE: t.run,
+	}
+	addKafkaFlags(c, &t.target)
+	f := c.Flags()
+	f.StringVar(&t.backup, "from-backup", "", "`directory` that kaasd storage backup has written")
+	addInputFlag(c, &t.source.Bootstrap, "from-bootstrap", "host:port of the source cluster")
+	addInputFlag(c, &t.source.CommandConfig, "from-command-config", "Kafka client properties file for the source cluster")
+	f.StringVar(&t.fromProfile, "from-profile", "", "saved connection to the source cluster")
+	f.BoolVar(&t.all, "all", false, "copy all topics that the source shows")
+	f.StringVar(&t.options.Tenant, "tenant", "", "tenant of the source whose topics to copy: all, or the named ones")
+	f.StringVar(&t.options.To, "to", "", "`name` of the copy, if it differs")
+	f.StringArrayVar(&t.set, "config", nil, configUsage)
+	f.StringArrayVar(&t.unset, "delete-config", nil, "`KEY` of a config of the source to leave out; may be repeated")
+	f.BoolVar(&t.options.SkipGroups, "skip-groups", false, "leave all groups alone")
+	f.BoolVar(&t.options.AllowExpired, "allow-expired", false, "copy even if retention then deletes records")
+	f.BoolVar(&t.dryRun, "dry-run", false, "check and show the copy without making it")
+	return c
+}
+
+func (t *topicCopy) checkFlags(c *cobra.Command, names []string) error {
+	for _, flag := range []string{"from-backup", "from-bootstrap", "from-command-config", "from-profile", "tenant", "to"} {
+		if err := rejectEmpty(c, flag); err != nil {
+			return err
+		}
+	}
+	live := firstChanged(c, "from-bootstrap", "from-command-config", "from-profile") != ""
+	twoLogins := t.fromProfile != "" && firstChanged(c, "from-bootstrap", "from-command-config") != ""
+	switch {
+	case live == (t.backup != "") || twoLogins:
+		return exit.Usagef("name one source: --from-backup, --from-profile, or --from-bootstrap and --from-command-config")
+	case len(names) == 0 && !t.all && t.options.Tenant == "":
+		return exit.Usagef("name the topics, or pass --tenant or --all")
+	case len(names) > 0 && t.all:
+		return exit.Usagef("--all cannot be combined with the names of topics")
+	case t.options.To != "" && len(names) != 1:
+		return exit.Usagef("--to needs the name of exactly one topic")
+	}
+	return nil
+}
+
+func (t *topicCopy) openSource(ctx context.Context) (source topiccopy.Source, closeSource func(), err error) {
+	if t.backup != "" {
+		backup, err := topiccopy.OpenBackup(ctx, vfs.OS(), t.backup)
+		if err != nil {
+			return nil, nil, err
+		}
+		return backup, backup.Close, nil
+	}
+	// The variables and the selected profile describe the target.
+	t.source.Warnf = t.note
+	if t.fromProfile != "" {
+		t.source.Profile, err = t.loadProfile(t.fromProfile)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	cluster, err := client.Connect(ctx, t.source)
+	if err != nil {
+		return nil, nil, fmt.Errorf("source: %w", err)
+	}
+	return topiccopy.Live{Cluster: cluster}, cluster.Close, nil
+}
+
+func (t *topicCopy) run(c *cobra.Command, names []string) error {
+	ctx := c.Context()
+	if err := t.checkFlags(c, names); err != nil {
+		return err
+	}
+	configs, err := parseConfigs(t.set)
+	if err != nil {
+		return err
+	}
+	for _, key := range t.unset {
+		configs[key] = nil
+	}
+	source, closeSource, err := t.openSource(ctx)
+	if err != nil {
+		return err
+	}
+	defer closeSource()
+	// kgo would otherwise remember for 5 s that a new topic does not exist.
+	target, err := t.connect(ctx, t.target, kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+
+	progress := t.newProgress()
+	o := t.options
+	o.Source, o.Target = source, target
+	o.Names = names
+	o.Configs = configs
+	o.Notef = t.note
+	o.Progress = progress.show
+	plan, err := topiccopy.Plan(ctx, o)
+	progress.clear()
+	if err != nil {
+		return err
+	}
+	if t.dryRun {
+		return t.report(plan.Topics, plan.Groups())
+	}
+	ctx, stop := interruptible(ctx)
+	defer stop()
+	moved, err := plan.Run(ctx)
+	progress.clear()
+	if s, ok := context.Cause(ctx).(caughtSignal); ok && err != nil {
+		t.endSignal = s.Signal
+	}
+	if moved == nil {
+		return err
+	}
+	return errors.Join(err, t.report(plan.Topics, moved))
+}
+
+func (t *topicCopy) report(topics []*topiccopy.Topic, groups []string) error {
+	defer t.noteLimits()
+	if t.json() {
+		return t.printJSON(map[string]any{"topics": topics, "groups": append([]string{}, groups...), "applied": !t.dryRun})
+	}
+	copied, moved := "copied", "moved"
+	if t.dryRun {
+		copied, moved = "would copy", "would move"
+	}
+	for _, topic := range topics {
+		size := output.Count(topic.Partitions, "partition", "partitions")
+		if !t.dryRun {
+			size += ", " + output.Count(int(topic.Records), "record", "records")
+		}
+		if topic.Present > 0 {
+			size += fmt.Sprintf(" (the target already had %d)", topic.Present)
+		}
+		t.printLine("%s topic %s to %s: %s", copied, topic.Source, topic.Target, size)
+	}
+	for _, name := range groups {
+		t.printLine("%s group %s", moved, name)
+	}
+	return nil
+}
+
+func (t *topicCopy) noteLimits() {
+	t.note("note: a copy has its own offsets, so positions that are kept outside these groups are void")
+	if t.backup == "" {
+		t.note("note: the copy ends at the last stable offsets that the source had when it began")
+	}
+	if t.dryRun {
+		t.note("not applied: --dry-run")
+	}
+}

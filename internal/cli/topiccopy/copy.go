@@ -1,0 +1,201 @@
+package topiccopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/ctxtime"
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
+)
+
+const (
+	parallelPartitions = 4
+	progressRecords    = 256
+	// readyTimeout limits the wait for a new topic's leaders and configs.
+	readyTimeout = 30 * time.Second
+)
+
+// Options describe a copy.
+type Options struct {
+	Source Source
+	Target *client.Cluster
+
+	Names   []string       // in the source; none selects all topics
+	Tenant  string         // of the source; selects only its topics, and its prefix is optional in Names
+	To      string         // the new name, if there is one topic
+	Configs client.Configs // replace those of the source; a nil value leaves one out
+
+	SkipGroups   bool
+	AllowExpired bool // copy even if retention then deletes records
+
+	Notef    func(format string, args ...any)
+	Progress func(output.Progress) // calls do not overlap
+}
+
+// Topic is the copy of one topic.
+type Topic struct {
+	Source     string `json:"source"`
+	Target     string `json:"target"`
+	Partitions int    `json:"partitions"`
+	Present    int64  `json:"present_records"` // that the target had before this run
+	Records    int64  `json:"records"`         // that it has after Run
+
+	prefix        string               // that the source's name loses
+	existing      int                  // partitions that the target had
+	previous      []client.TopicConfig // that the target had
+	during, after client.Configs
+	batchBytes    int
+	partitions    []*partition
+}
+
+func (t *Topic) request() client.Topic {
+	return client.Topic{Name: t.Target, Partitions: int32(t.Partitions), Replicas: -1}
+}
+
+// Copy is a planned copy.
+type Copy struct {
+	Options
+	Topics []*Topic
+
+	unprefixed []*stored.Tenant // of the source, if the target is a namespace
+	partitions []*partition
+	moves      map[string]*move // by the name on the target
+	unmoved    []error
+	producer   kafka.Producer
+	progress   progress
+}
+
+// conflict is a failure after which another run cannot continue.
+type conflict struct{ error }
+
+// Groups returns the target's names of the groups to move.
+func (c *Copy) Groups() []string { return slices.Sorted(maps.Keys(c.moves)) }
+
+// Run makes the copy. If the topics are complete, moved is not nil, and an error is about the
+// other groups.
+func (c *Copy) Run(ctx context.Context) (moved []string, err error) {
+	if err := c.copyTopics(ctx); err != nil {
+		return nil, unfinished(ctx, err)
+	}
+	moved, groupErr := c.moveGroups(ctx)
+	for _, t := range c.Topics {
+		if err := c.Target.AlterTopicConfigs(ctx, t.Target, t.after, false); err != nil {
+			return nil, unfinished(ctx, err)
+		}
+	}
+	return moved, groupErr
+}
+
+func unfinished(ctx context.Context, err error) error {
+	err = cmp.Or(context.Cause(ctx), err)
+	state := "the copy is unfinished, and its topics have no retention or compaction yet"
+	if _, final := errors.AsType[conflict](err); !final {
+		state += " (run the same command again to continue)"
+	}
+	return exit.Join(exit.Code(err), []error{err, errors.New(state)})
+}
+
+func (c *Copy) copyTopics(ctx context.Context) (err error) {
+	for _, t := range c.Topics {
+		if err := c.prepare(ctx, t); err != nil {
+			return err
+		}
+	}
+	err = await(ctx, func() (err error) {
+		c.producer.ID, c.producer.Epoch, err = c.Target.ProducerID(ctx)
+		return client.NeedsWrite(c.Target.RequestError("the request for a producer ID", err), c.Topics[0].Target)
+	})
+	if err != nil {
+		return err
+	}
+	remaining := func(p *partition) int64 { return p.source.Stable - p.next }
+	if err := c.eachPartition(ctx, "copying", remaining, c.copyRecords); err != nil {
+		return err
+	}
+	for _, p := range c.partitions {
+		p.topic.Records += p.taken.records
+	}
+	unverified := func(p *partition) int64 { return p.taken.records - p.verified.records }
+	return c.eachPartition(ctx, "verifying", unverified, c.verify)
+}
+
+// prepare creates or alters the target, and waits until the brokers have applied that.
+func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
+	if t.existing == 0 {
+		err = c.Target.CreateTopic(ctx, t.request(), t.during)
+	} else {
+		err = c.Target.AlterTopicConfigs(ctx, t.Target, t.during, false)
+		if err == nil && t.existing < t.Partitions { // as when a client has auto-created it
+			err = c.Target.AddPartitions(ctx, t.Target, int32(t.Partitions), false)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return await(ctx, func() error {
+		d, err := Live{c.Target}.Describe(ctx, t.Target)
+		if err != nil {
+			return err
+		}
+		if !isCopying(d.Configs) || len(d.Partitions) != t.Partitions {
+			return fmt.Errorf("topic %s does not have the partitions and configs that it was given", t.Target)
+		}
+		for i := t.existing; i < t.Partitions; i++ {
+			t.partitions[i].target = d.Partitions[i]
+		}
+		// Without this permission, the topic would never get its real configs.
+		return c.Target.AlterTopicConfigs(ctx, t.Target, t.after, true)
+	})
+}
+
+// await repeats try until it succeeds, is rejected for good, or readyTimeout has passed.
+func await(ctx context.Context, try func() error) error {
+	for deadline := time.Now().Add(readyTimeout); ; {
+		err := try()
+		final := err == nil || client.IsFinal(err)
+		if final || time.Now().After(deadline) || !ctxtime.Sleep(ctx, 20*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// eachPartition runs a step, whose work for a partition is size.
+func (c *Copy) eachPartition(ctx context.Context, step string, size func(*partition) int64, run func(context.Context, *partition) error) error {
+	c.progress.state = output.Progress{Step: step}
+	for _, p := range c.partitions {
+		c.progress.state.Total += size(p)
+	}
+	tasks, ctx := errgroup.WithContext(ctx)
+	tasks.SetLimit(parallelPartitions)
+	for _, p := range c.partitions {
+		tasks.Go(func() error { return run(ctx, p) })
+	}
+	return tasks.Wait()
+}
+
+// progress sums the work of the partitions in one step.
+type progress struct {
+	mu    sync.Mutex
+	state output.Progress
+	show  func(output.Progress)
+}
+
+func (p *progress) advance(topic string, n int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.state.Done = min(p.state.Done+n, p.state.Total)
+	p.state.Detail = topic
+	p.show(p.state)
+}

@@ -1,0 +1,106 @@
+package topiccopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/output"
+)
+
+// move holds the positions of a group in the partitions of the target.
+type move struct {
+	group     client.Group
+	positions map[client.TopicPartition]*position
+}
+
+// planGroups finds the groups that have a position in the topics, and fails if one of them has
+// members on the target.
+func (c *Copy) planGroups(ctx context.Context, groups []Group) error {
+	partitions := map[client.TopicPartition]*partition{}
+	for _, p := range c.partitions {
+		partitions[p.source.Key()] = p
+	}
+	for _, g := range groups {
+		c.planGroup(g, partitions)
+	}
+	for _, p := range c.partitions {
+		slices.SortFunc(p.unmapped, func(a, b *position) int { return cmp.Compare(a.source, b.source) })
+	}
+	if len(c.moves) == 0 {
+		return nil
+	}
+	targets, err := c.Target.Groups(ctx)
+	var active []string
+	for _, g := range targets {
+		if g.IsActive() && c.moves[g.Name] != nil {
+			active = append(active, g.Name)
+		}
+	}
+	if len(active) > 0 {
+		return fmt.Errorf("groups have members on the target, so their positions cannot be set: %s "+
+			"(stop their consumers, or pass --skip-groups)", output.Some(active))
+	}
+	return err
+}
+
+func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partition) {
+	if g.Err != nil {
+		c.unmoved = append(c.unmoved, fmt.Errorf("group %s was not moved: %w", g.Name, g.Err))
+		return
+	}
+	var moved, foreign bool
+	for key, offset := range g.Offsets {
+		p := partitions[key]
+		if p == nil {
+			continue
+		}
+		name, prefix := c.targetName(g.Name)
+		if prefix != p.topic.prefix {
+			foreign = true
+			continue
+		}
+		if c.moves[name] == nil {
+			c.moves[name] = &move{client.Group{Name: name, Type: g.Type}, map[client.TopicPartition]*position{}}
+		}
+		at := &position{source: offset}
+		c.moves[name].positions[client.TopicPartition{Topic: p.topic.Target, Partition: key.Partition}] = at
+		p.unmapped = append(p.unmapped, at)
+		moved = true
+	}
+	if foreign {
+		c.Notef("note: group %s is not moved, because it is not of its topic's tenant (an operator's login moves it too)", g.Name)
+	}
+	if moved && g.IsActive() {
+		c.Notef("note: group %s has members on the source; on the target it repeats what they read from now on", g.Name)
+	}
+}
+
+// moveGroups commits the new positions. The error gives those that it could not commit.
+func (c *Copy) moveGroups(ctx context.Context) (moved []string, err error) {
+	moved = []string{}
+	failures := c.unmoved
+	for _, name := range c.Groups() {
+		m := c.moves[name]
+		offsets := client.Offsets{}
+		for key, at := range m.positions {
+			offsets[key] = at.target
+		}
+		_, err := c.Target.SetGroupOffsets(ctx, m.group, offsets)
+		if err == nil {
+			moved = append(moved, name)
+			continue
+		}
+		var lines []string
+		for _, key := range offsets.Sorted() {
+			lines = append(lines, fmt.Sprintf("%s,%d,%d", key.Topic, key.Partition, offsets[key]))
+		}
+		failures = append(failures, err,
+			fmt.Errorf("group %s was not moved; its lines for kaasd group reset --from-file are: %s", name, strings.Join(lines, " ")))
+	}
+	return moved, errors.Join(failures...)
+}

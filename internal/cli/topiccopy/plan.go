@@ -1,0 +1,158 @@
+package topiccopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/tenant/stored"
+)
+
+const useAnotherName = "copy to another name with --to, or stop the topic's producers and delete it first"
+
+// Plan checks that the copy can be made, and changes nothing.
+func Plan(ctx context.Context, o Options) (*Copy, error) {
+	c := &Copy{Options: o, moves: map[string]*move{}, progress: progress{show: o.Progress}}
+	tenants := o.Source.Tenants(ctx)
+	if (Live{o.Target}).namespace(ctx) != nil {
+		c.unprefixed = tenants
+	}
+	names, err := c.selectTopics(ctx, tenants)
+	if err != nil {
+		return nil, err
+	}
+	// The positions are read before the ends of the logs, so that none has passed those.
+	var groups []Group
+	if !o.SkipGroups {
+		groups, err = o.Source.Groups(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range names {
+		if err := c.planTopic(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.planGroups(ctx, groups); err != nil {
+		return nil, err
+	}
+	existing := func(p *partition) int64 { return p.target.End - p.target.Start }
+	if err := c.eachPartition(ctx, "checking the target", existing, c.matchPrefix); err != nil {
+		return nil, err
+	}
+	for _, p := range c.partitions {
+		p.topic.Present += p.taken.records
+	}
+	return c, nil
+}
+
+// selectTopics returns the source's names of the topics to copy.
+func (c *Copy) selectTopics(ctx context.Context, tenants []*stored.Tenant) ([]string, error) {
+	all, err := c.Source.Topics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	prefix := ""
+	if c.Tenant != "" {
+		i := slices.IndexFunc(tenants, func(t *stored.Tenant) bool { return t.Name == c.Tenant && t.Prefix != "" })
+		if i < 0 {
+			return nil, exit.Usagef("--tenant: the source shows no tenant %q with a prefix (inside a namespace, use --all)", c.Tenant)
+		}
+		prefix = tenants[i].Prefix
+		all = slices.DeleteFunc(all, func(name string) bool { return !tenants[i].Owns(name) })
+	}
+	if len(c.Names) == 0 {
+		if len(all) == 0 {
+			return nil, errors.New("the source shows no topics to copy")
+		}
+		return all, nil
+	}
+	var names []string
+	for _, name := range c.Names {
+		name = prefix + strings.TrimPrefix(name, prefix)
+		if !slices.Contains(all, name) {
+			return nil, unknownTopic(name, all)
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+func unknownTopic(name string, all []string) error {
+	similar := slices.DeleteFunc(all, func(other string) bool { return !strings.HasSuffix(other, name) })
+	if len(similar) > 0 {
+		return fmt.Errorf("the source has no topic %q (give its full name: %s)", name, output.Some(similar))
+	}
+	return fmt.Errorf("the source has no topic %q, or does not allow this login to describe it", name)
+}
+
+// targetName splits the source's name of a topic or group into that on the target, and the
+// prefix that it loses.
+func (c *Copy) targetName(name string) (target, prefix string) {
+	for _, t := range c.unprefixed {
+		if t.Owns(name) {
+			return strings.TrimPrefix(name, t.Prefix), t.Prefix
+		}
+	}
+	return name, ""
+}
+
+func (c *Copy) planTopic(ctx context.Context, name string) error {
+	d, err := c.Source.Describe(ctx, name)
+	if err != nil {
+		return err
+	}
+	target, prefix := c.targetName(name)
+	t := &Topic{Source: name, Target: cmp.Or(c.To, target), Partitions: len(d.Partitions), prefix: prefix}
+	if len(c.Topics) > 0 && c.Topics[0].prefix != prefix {
+		return exit.Usagef("%s and %s are not of one tenant, but the target is one namespace (select one with --tenant)", c.Topics[0].Source, name)
+	}
+	for _, p := range d.Partitions {
+		t.partitions = append(t.partitions, &partition{topic: t, source: p, next: p.Start})
+		if p.Stable < p.End {
+			c.Notef("note: %s is copied up to offset %d of %d, where a transaction is open", p, p.Stable, p.End)
+		}
+	}
+	c.Topics = append(c.Topics, t)
+	c.partitions = append(c.partitions, t.partitions...)
+
+	defaults, err := c.inspectTarget(ctx, t)
+	if err != nil {
+		return err
+	}
+	configs, err := c.planConfigs(ctx, t, d.Configs, defaults)
+	if err != nil {
+		return err
+	}
+	return c.checkRetention(ctx, d, configs)
+}
+
+// inspectTarget finds the partitions that the target has, and returns the configs that it inherits.
+func (c *Copy) inspectTarget(ctx context.Context, t *Topic) (defaults map[string]string, err error) {
+	existing, err := c.Target.SelectPartitions(ctx, t.Target, nil)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return c.Target.ValidateTopic(ctx, t.request(), nil)
+	case err != nil:
+		return nil, err
+	case len(existing) > t.Partitions:
+		return nil, fmt.Errorf("topic %s has %d partitions, and its source has %d (%s)", t.Target, len(existing), t.Partitions, useAnotherName)
+	}
+	t.existing = len(existing)
+	for i, p := range existing {
+		if p.SameTopic(t.partitions[i].source) {
+			return nil, exit.Usagef("topic %s is its own source (copy to another name with --to)", t.Target)
+		}
+		t.partitions[i].target = p
+	}
+	return c.inheritedConfigs(ctx, t)
+}
