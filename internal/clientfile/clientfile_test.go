@@ -57,6 +57,7 @@ func TestParseEnv(t *testing.T) {
 		"KAFKA_A=hunter$2":          "single quotes",
 		`KAFKA_A="hunter$2"`:        "single quotes",
 		"KAFKA_A='hunter":           "single quotes",
+		"KAFKA_A=caf\xe9":           "not valid UTF-8",
 		"KAFKA_A = hunter":          "expected NAME=VALUE",
 	} {
 		all, err := ParseEnv([]byte("OTHER=$HOME\n" + line))

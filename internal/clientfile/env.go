@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"kaasd/internal/textfile"
 )
@@ -85,6 +86,9 @@ func ParseEnv(text []byte) ([]textfile.Property, error) {
 		name, ok := strings.CutPrefix(assignment[1], envPrefix)
 		if !ok {
 			continue
+		}
+		if !utf8.ValidString(line) {
+			return nil, fail(assignment[1] + ": the value is not valid UTF-8 (save the file as UTF-8)")
 		}
 		forms := envValue.FindStringSubmatch(assignment[2])
 		if forms == nil {

@@ -80,6 +80,8 @@ func ParseLogin(path string, text []byte, warnf func(string, ...any)) (l clientf
 	}
 	l = s.loginFile(s.login.user, s.login.password)
 	switch {
+	case len(props.byKey) == 0:
+		return l, exit.Errorf(exit.Input, "%s has no settings", path)
 	case s.login.token || !slices.Contains(s.login.mechanisms, l.Mechanism.String()):
 		return l, exit.Errorf(exit.Input, "%s: only a SCRAM user's name and password can be converted", path)
 	case s.tls != nil && len(s.tls.Certificates) > 0:

@@ -2,6 +2,7 @@ package client
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"kaasd/internal/certificate/certificatetest"
@@ -31,5 +32,20 @@ func TestLoginFileIsReadBack(t *testing.T) {
 		if !s.tls.RootCAs.Equal(certificatetest.Pool(first, second)) {
 			t.Errorf("user %q: the file does not trust exactly the two CAs", user)
 		}
+	}
+}
+
+func TestProfileKeepsThePasswordOfVariables(t *testing.T) {
+	const variables = "KAFKA_SECURITY_PROTOCOL=SASL_SSL\nKAFKA_SASL_MECHANISM=SCRAM-SHA-512\nKAFKA_SASL_USERNAME=a\n"
+	_, err := NewDraft(withProperties(t, variables), HTTPOptions{})
+	if err == nil || !strings.Contains(err.Error(), "KAFKA_SASL_PASSWORD is missing") {
+		t.Errorf("got %v, want the missing variable", err)
+	}
+	draft, err := NewDraft(withProperties(t, variables+"KAFKA_SASL_PASSWORD=' b '"), HTTPOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ParseLogin("profile", []byte(draft.Text()), t.Errorf); err != nil || got.Password != " b " {
+		t.Errorf("got %q, %v, want the password with its spaces", got.Password, err)
 	}
 }

@@ -67,7 +67,11 @@ func loginFromProperties(props properties) (login, error) {
 	l := login{mechanisms: []string{name}, user: props.get("sasl.username").value, password: props.get("sasl.password").value}
 	jaas := props.get("sasl.jaas.config")
 	if jaas.value == "" {
-		if l.user == "" || l.password == "" {
+		incomplete := l.user == "" || l.password == ""
+		if incomplete && props.fromEnv {
+			return login{}, exit.Errorf(exit.Input, "%s: KAFKA_SASL_USERNAME or KAFKA_SASL_PASSWORD is missing", props.path)
+		}
+		if incomplete {
 			return login{}, exit.Errorf(exit.Input, "%s is missing (set it, or both sasl.username and sasl.password)", jaas.source)
 		}
 		return l, nil
