@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"kaasd/test/harness"
 )
@@ -34,15 +34,15 @@ func must(t *testing.T, err error) {
 type cluster struct {
 	t       *testing.T
 	address string
-	binary  string // of kaasd, for run
-	login   string // path of a client file, or empty
-	sasl    []sasl.Mechanism
+	binary  string    // of kaasd, for run
+	login   string    // path of a client file, or empty
+	access  []kgo.Opt // SASL and TLS
 	client  *kgo.Client
 	admin   *kadm.Client
 }
 
-func newCluster(t *testing.T, address string, mechanisms ...sasl.Mechanism) *cluster {
-	c := &cluster{t: t, address: address, sasl: mechanisms}
+func newCluster(t *testing.T, address string, access ...kgo.Opt) *cluster {
+	c := &cluster{t: t, address: address, access: access}
 	c.client = c.connect()
 	c.admin = kadm.NewClient(c.client)
 	return c
@@ -57,13 +57,13 @@ func runKaasd(t *testing.T, flags ...string) (*harness.Broker, *cluster) {
 
 // options configures a read_committed client that reconnects quickly.
 func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
-	return append([]kgo.Opt{
+	return slices.Concat([]kgo.Opt{
 		kgo.SeedBrokers(c.address), kgo.DisableClientMetrics(), kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 		kgo.Dialer(dialUntilUp), kgo.RequestRetries(1000), kgo.UnknownTopicRetries(1000),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500 * time.Millisecond), kgo.SASL(c.sasl...),
-	}, more...)
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500 * time.Millisecond),
+	}, c.access, more)
 }
 
 // dialUntilUp waits for a broker that is restarting.

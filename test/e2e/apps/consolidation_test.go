@@ -44,7 +44,7 @@ func runConsolidationSteps(operator *cluster, sources map[string]*cluster) strin
 func TestMigrationIntoNamespaces(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
-	b, operator := runShared(t)
+	b, operator := runSharedWithTLS(t)
 	_, bank := runSingleNode(t, "--group-initial-rebalance-delay-ms=0")
 	shop := newCluster(t, harness.RunKafka(t, harness.QuickJVM, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1").Address)
 	sources := map[string]*cluster{"shop": shop, "bank": bank}

@@ -3,6 +3,9 @@
 package apps
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,14 +18,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/cli/client"
 	"kaasd/test/harness"
 )
 
 // runShared runs a broker as kaasd init configures it, and connects as its operator.
-func runShared(t *testing.T) (*harness.Broker, *cluster) {
+func runShared(t *testing.T) (*harness.Broker, *cluster) { return runInitialized(t, "SASL_PLAINTEXT") }
+
+// runSharedWithTLS adds a certificate from a private CA.
+func runSharedWithTLS(t *testing.T) (*harness.Broker, *cluster) {
+	ca := certificatetest.NewAuthority(t, "ca")
+	cert, key := ca.Issue(t, pkix.Name{CommonName: "kaasd"}, nil).Write(t, t.TempDir())
+	caFile := filepath.Join(t.TempDir(), "ca.crt")
+	must(t, os.WriteFile(caFile, ca.Cert, 0o600))
+	return runInitialized(t, "SASL_SSL", "--tls-cert", cert, "--tls-key", key, "--tls-ca", caFile)
+}
+
+func runInitialized(t *testing.T, protocol string, flags ...string) (*harness.Broker, *cluster) {
 	binary, dir, address := harness.Binary(t), t.TempDir(), harness.FreeAddress()
-	harness.Run(t, harness.Command(binary, "init", dir, "--listen", address))
-	b := harness.RunSingleNode(t, "--config", filepath.Join(dir, "kaasd.yaml"), "--listeners", "SASL_PLAINTEXT://"+address,
+	harness.Run(t, harness.Command(binary, append([]string{"init", dir, "--listen", address}, flags...)...))
+	b := harness.RunSingleNode(t, "--config", filepath.Join(dir, "kaasd.yaml"), "--listeners", protocol+"://"+address,
 		"--group-initial-rebalance-delay-ms=0")
 	return b, logIn(t, binary, address, filepath.Join(dir, "admin.properties"))
 }
@@ -31,11 +47,15 @@ func runShared(t *testing.T) (*harness.Broker, *cluster) {
 func logIn(t *testing.T, binary, address, path string) *cluster {
 	text, err := os.ReadFile(path)
 	must(t, err)
-	match := regexp.MustCompile(`username="(.*?)" +password="(.*?)"`).FindStringSubmatch(string(text))
-	if match == nil {
-		t.Fatalf("%s has no user and password", path)
+	login, err := client.ParseLogin(path, text, t.Errorf)
+	must(t, err)
+	access := []kgo.Opt{kgo.SASL(scram.Auth{User: login.User, Pass: login.Password}.AsSha512Mechanism())}
+	if login.TLS {
+		dialer := tls.Dialer{Config: &tls.Config{RootCAs: x509.NewCertPool()}}
+		dialer.Config.RootCAs.AppendCertsFromPEM([]byte(login.CAs))
+		access = append(access, kgo.Dialer(dialer.DialContext))
 	}
-	c := newCluster(t, address, scram.Auth{User: match[1], Pass: match[2]}.AsSha512Mechanism())
+	c := newCluster(t, address, access...)
 	c.binary = binary
 	c.login = path
 	return c
