@@ -3,6 +3,8 @@ package kube
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -20,7 +22,12 @@ type Options struct {
 	Secret       string // name of the Secret that receives credentials.json
 	SecretPrefix string // precedes the username in the names of generated Secrets
 	Authorizer   bool   // the brokers enforce ACLs
+
+	ClientAddress  string // PROTOCOL://host:port,... for the client files in generated Secrets; empty omits them
+	ClientCASecret string // name of the Secret whose ca.crt, if it has one, those files trust
 }
+
+var clientAddress = regexp.MustCompile(`^SASL_(SSL|PLAINTEXT)://[^/,\pC]+:\d+(,[^/,\pC]+:\d+)*$`)
 
 // Validate reports every invalid option.
 func (o Options) Validate() error {
@@ -36,6 +43,13 @@ func (o Options) Validate() error {
 	check("secret prefix", o.SecretPrefix, "user")
 	if o.Namespace != "" {
 		check("namespace", o.Namespace, "")
+	}
+	if o.ClientAddress != "" && !clientAddress.MatchString(o.ClientAddress) {
+		errs = append(errs, fmt.Errorf("client address %q is not SASL_SSL://HOST:PORT or SASL_PLAINTEXT://HOST:PORT",
+			o.ClientAddress))
+	}
+	if o.ClientCASecret != "" && !strings.HasPrefix(o.ClientAddress, "SASL_SSL:") {
+		errs = append(errs, errors.New("a client CA secret needs a client address with SASL_SSL"))
 	}
 	if _, err := labels.Parse(o.Selector); err != nil {
 		errs = append(errs, fmt.Errorf("selector %q: %w", o.Selector, err))

@@ -3,27 +3,62 @@ package kube
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/pem"
 	"fmt"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 )
 
 const (
 	passwordKey     = "password" // in generated Secrets
+	caKey           = "ca.crt"
 	maxPasswordSize = 1024
 )
 
-// newPasswordSecret returns a Secret with a random password and the keys that Strimzi
-// uses. Kubernetes deletes it together with its owner.
-func newPasswordSecret(name, apiVersion string, owner *kafkaUser) *secret {
-	password := credstore.NewPassword()
-	s := newSecret(name, map[string][]byte{
-		passwordKey:        []byte(password),
-		"sasl.jaas.config": fmt.Appendf(nil, "org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", owner.Name, password),
-	})
+// clientEndpoint returns the part of a client file that all users share. It has no address if the options
+// have none.
+func (o Options) clientEndpoint(secrets map[string]*secret) (l clientfile.Login, err error) {
+	protocol, address, _ := strings.Cut(o.ClientAddress, "://")
+	l = clientfile.Login{Bootstrap: address, TLS: protocol == "SASL_SSL"}
+	if o.ClientCASecret == "" {
+		return l, nil
+	}
+	// A generated Secret is never updated, so it must wait for a certificate that is still being issued.
+	source := secrets[o.ClientCASecret]
+	if source == nil {
+		return l, fmt.Errorf("the brokers' TLS Secret %q does not exist", o.ClientCASecret)
+	}
+	// Copy only certificates, because a combined file also holds a private key.
+	for block, rest := pem.Decode(source.Data[caKey]); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			l.CAs += string(pem.EncodeToMemory(block))
+		}
+	}
+	return l, nil
+}
+
+// newPasswordSecret returns a Secret with a random password, the keys that Strimzi uses, and
+// client files if login has an address. Kubernetes deletes it together with its owner.
+func newPasswordSecret(name, apiVersion string, owner *kafkaUser, login clientfile.Login) *secret {
+	login.Comment = "The Kafka login of the KafkaUser " + owner.Name + ". Keep this file secret."
+	login.User = owner.Name
+	login.Password = credstore.NewPassword()
+	login.Mechanism = scramMechanisms[owner.spec.authType]
+	s := newSecret(name, map[string][]byte{passwordKey: []byte(login.Password), "sasl.jaas.config": []byte(login.JAAS())})
+	if login.Bootstrap != "" {
+		env, _ := login.Env() // neither a resource's name nor a valid address has control characters
+		s.Data["bootstrap.servers"] = []byte(login.Bootstrap)
+		s.Data["client.properties"] = []byte(login.Text())
+		s.Data["client.env"] = []byte(env)
+	}
+	if login.CAs != "" {
+		s.Data[caKey] = []byte(login.CAs)
+	}
 	s.OwnerReferences = []metav1.OwnerReference{{APIVersion: apiVersion, Kind: userKind, Name: owner.Name, UID: owner.UID}}
 	return s
 }

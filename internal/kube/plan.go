@@ -158,7 +158,7 @@ func (p *planner) password(o *outcome, secrets map[string]*secret) ([]byte, *pro
 		return nil, nil
 	case s == nil:
 		return nil, problemf(reasonPasswordUnavailable, "Secret %.253q does not exist", ref.name)
-	case len(s.Data[ref.key]) == 0:
+	case len(s.Data[ref.key]) == 0 || len(s.Data[ref.key]) > maxPasswordSize:
 		return nil, problemf(reasonPasswordUnavailable, "key %.253q of Secret %q is missing, empty or longer than %d bytes", ref.key, ref.name, maxPasswordSize)
 	}
 	return s.Data[ref.key], nil

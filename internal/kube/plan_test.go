@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
 )
 
@@ -94,7 +95,7 @@ func TestSaltChangesOnlyWithThePassword(t *testing.T) {
 func TestPasswordSources(t *testing.T) {
 	c := newFixture(t)
 	for _, name := range []string{"owned", "recreated", "restored", "unrelated"} {
-		c.secrets[name] = newPasswordSecret(name, "kaasd.io/v1alpha1", c.apply(name, generatedSpec))
+		c.secrets[name] = newPasswordSecret(name, "kaasd.io/v1alpha1", c.apply(name, generatedSpec), clientfile.Login{})
 	}
 	c.users["recreated"].UID = "new"
 	c.secrets["restored"].OwnerReferences = nil

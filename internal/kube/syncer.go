@@ -100,7 +100,7 @@ func (s *Syncer) follow(ctx context.Context) {
 	// Helm's release records are large and hold no passwords.
 	secretSource := s.observed(s.secretAPI.listWatch("", "type!=helm.sh/release.v1"), &s.secretWatch, withdrawn)
 	secrets := newInformer(s, secretSource, &secret{}, func(cached *secret) {
-		if cached.Name != s.options.Secret {
+		if cached.Name != s.options.Secret && cached.Name != s.options.ClientCASecret {
 			cached.trim()
 		}
 	})
@@ -166,7 +166,7 @@ func (s *Syncer) pass(ctx context.Context, users []*kafkaUser, secrets []*secret
 	if err := s.publish(ctx, target, next.file); err != nil {
 		return err
 	}
-	s.schedulePasswords(next.outcomes)
+	s.schedulePasswords(next.outcomes, byName)
 	s.scheduleStatuses(next.outcomes)
 	s.metrics.countUsers(next.outcomes)
 	return nil
@@ -219,14 +219,19 @@ func (s *Syncer) writeSecret(ctx context.Context, target *secret, data map[strin
 
 // schedulePasswords queues the missing password Secrets, and records in outcomes why
 // earlier attempts failed.
-func (s *Syncer) schedulePasswords(outcomes []outcome) {
+func (s *Syncer) schedulePasswords(outcomes []outcome, secrets map[string]*secret) {
+	endpoint, endpointErr := s.options.clientEndpoint(secrets)
 	tasks := map[string]task{}
 	for i, o := range outcomes {
 		if !o.generate {
 			continue
 		}
+		if endpointErr != nil {
+			outcomes[i].problem = problemf(reasonPasswordUnavailable, "cannot create the password Secret: %v", endpointErr)
+			continue
+		}
 		tasks[o.user.Name] = func(ctx context.Context) error {
-			return s.secretAPI.create(ctx, newPasswordSecret(o.secret, s.userAPI.rest.APIVersion().String(), o.user))
+			return s.secretAPI.create(ctx, newPasswordSecret(o.secret, s.userAPI.rest.APIVersion().String(), o.user, endpoint))
 		}
 		if err := s.passwords.lastError(o.user.Name); err != nil && !isStale(err) {
 			outcomes[i].problem = problemf(reasonPasswordUnavailable, "cannot create the password Secret: %v", err)

@@ -34,6 +34,7 @@ func TestKubernetes(t *testing.T) {
 	t.Run("cluster values", c.testClusterValues)
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
+	t.Run("client files", c.testClientFiles)
 	t.Run("credentials Secret", c.testCredentialsSecret)
 	t.Run("API outage", c.testOutage)
 }

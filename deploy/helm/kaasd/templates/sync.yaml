@@ -7,6 +7,21 @@
 {{- range $key, $value := pick $sync "nodeSelector" "tolerations" "affinity" "priorityClassName" "podLabels" }}
 {{- $_ := set $pod $key $value }}
 {{- end }}
+{{- /* Client files name the listener "client" if it has SASL, or else the first that has. */}}
+{{- $client := "" }}
+{{- range $key, $_ := .Values.listeners }}
+{{- if and (hasPrefix "SASL" .protocol) (or (not $client) (eq $key "client")) }}
+{{- $address := .advertised | default (printf "%s:%v" (include "kaasd.serviceHost" (list $ $key)) .port) }}
+{{- $addresses := list }}
+{{- range ($.Values.cluster).replicas | default 1 | min 3 | int | until }}
+{{- $addresses = replace "$(POD_INDEX)" (toString .) $address | append $addresses }}
+{{- end }}
+{{- /* Only a broker's pod can expand other variables. */}}
+{{- if not (contains "$(" (first $addresses)) }}
+{{- $client = printf "%s://%s" .protocol (uniq $addresses | join ",") }}
+{{- end }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -41,10 +56,14 @@ spec:
             - --secret={{ $name }}-credentials
             - --secret-prefix={{ $sync.secretPrefix }}
             - --http-listen=:9404
-          {{- if include "kaasd.hasAuthorizer" . }}
           env:
+            {{- if include "kaasd.hasAuthorizer" . }}
             - {name: KAASD_SYNC_AUTHORIZER, value: "true"}
-          {{- end }}
+            {{- end }}
+            - {name: KAASD_SYNC_CLIENT_ADDRESS, value: {{ quote $client }}}
+            {{- if hasPrefix "SASL_SSL" $client }}
+            - {name: KAASD_SYNC_CLIENT_CA_SECRET, value: {{ quote .Values.tls.existingSecret }}}
+            {{- end }}
           ports:
             - {name: http, containerPort: 9404}
           livenessProbe:
