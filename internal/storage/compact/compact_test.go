@@ -86,3 +86,38 @@ func TestThrottleFollowsRate(t *testing.T) {
 		}
 	})
 }
+
+// A log gets a segment, a pass and a retention check every minute.
+func TestJoinedSegmentsExpireInTimeAndStayFew(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, tt := range map[string]struct {
+		retention, segment, scatter, maxAge time.Duration
+		maxSegments                         int
+	}{
+		"no retention":         {-1, time.Minute, 0, 10 * day, 1},
+		"long segments":        {day, 7 * day, 0, 8*day + day/32, 2},
+		"short segments":       {day, time.Minute, 0, day + day/32, 34},
+		"scattered timestamps": {day, time.Hour, 30 * day, day + day/32, 34},
+	} {
+		var s State
+		s.Config.SegmentBytes = 1 << 30
+		s.Config.RetentionAge, s.Config.SegmentAge = tt.retention, tt.segment
+		for minute := range int64(10 * day / time.Minute) {
+			now := 1e12 + minute*60_000
+			added := Segment{Base: minute, Next: minute + 1, FirstTimestamp: now - tt.scatter.Milliseconds(), MaxTimestamp: now}
+			s.Segments = append(s.Segments, added)
+			var kept []Segment
+			for _, group := range s.groups(added.Next) {
+				joined, last := group[0], group[len(group)-1]
+				joined.Next, joined.MaxTimestamp = last.Next, last.MaxTimestamp
+				if tt.retention < 0 || now-joined.MaxTimestamp <= tt.retention.Milliseconds() {
+					kept = append(kept, joined)
+				}
+			}
+			s.Segments = kept
+			if age := time.Duration(minute-kept[0].Base) * time.Minute; age > tt.maxAge || len(kept) > tt.maxSegments {
+				t.Fatalf("%s: got %d segments and the age %v, want at most %d and %v", name, len(kept), age, tt.maxSegments, tt.maxAge)
+			}
+		}
+	}
+}

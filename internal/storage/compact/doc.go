@@ -16,6 +16,9 @@
 // each rewritten segment. A segment thus always ends where the next one begins,
 // which lets recovery tell compaction from data loss.
 //
+// A pass joins small segments. With retention.ms, the result spans about segment.ms at most,
+// so that new records do not keep old ones from expiring.
+//
 // The tenant with the least recent cleaning time goes first. Between two segments, a pass
 // lends its thread to such a tenant. A tenant at its storage limit is cleaned at any dirty ratio.
 package compact

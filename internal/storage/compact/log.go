@@ -63,7 +63,7 @@ type Segment struct {
 	Size       int64
 
 	// Timestamps of the first batch and the newest record, in Unix ms. They are
-	// needed only for the dirty segments of a log with a compaction lag.
+	// needed only with retention.ms, and for the dirty segments of a log with a compaction lag.
 	FirstTimestamp, MaxTimestamp int64
 }
 

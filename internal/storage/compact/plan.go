@@ -47,14 +47,36 @@ func (s State) plan(now time.Time) plan {
 // groups splits the segments that begin below end into runs that fit one segment.
 func (s State) groups(end int64) [][]Segment {
 	var groups [][]Segment
+	var newest int64 // of all segments so far, because retention deletes them in order
 	for rest := s.Segments; len(rest) > 0 && rest[0].Base < end; {
-		n, size := 1, rest[0].Size
+		first := rest[0]
+		newest = max(newest, first.MaxTimestamp)
+		n, size := 1, first.Size
 		for ; n < len(rest) && rest[n].Base < end; n++ {
-			if size += rest[n].Size; size > s.Config.SegmentBytes || rest[n].Next-rest[0].Base > math.MaxInt32 {
+			size += rest[n].Size
+			fits := size <= s.Config.SegmentBytes && rest[n].Next-first.Base <= math.MaxInt32
+			if !fits || s.delaysRetention(first.FirstTimestamp, newest, rest[n]) {
 				break
 			}
+			newest = max(newest, rest[n].MaxTimestamp)
 		}
 		groups, rest = append(groups, rest[:n]), rest[n:]
 	}
 	return groups
+}
+
+// retentionPeriods divides retention.ms into periods. Segments that expire in the same one can
+// always be joined. A short segment.ms or scattered timestamps would otherwise leave thousands of
+// nearly empty segments, which every pass rewrites.
+const retentionPeriods = 32
+
+// delaysRetention reports whether joining next to a run with the timestamps from first to newest
+// would keep its records for too long. A segment expires only with its newest record.
+func (s State) delaysRetention(first, newest int64, next Segment) bool {
+	if s.Config.RetentionAge < 0 || s.Config.SegmentAge <= 0 {
+		return false
+	}
+	period := max(s.Config.RetentionAge.Milliseconds()/retentionPeriods, 1)
+	expiresLater := next.MaxTimestamp/period > newest/period
+	return expiresLater && next.MaxTimestamp-first > s.Config.SegmentAge.Milliseconds()
 }

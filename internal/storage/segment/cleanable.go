@@ -66,7 +66,8 @@ func (l cleanable) State(ctx context.Context, now time.Time) (compact.State, err
 	hasLag := cfg.Compaction.MinLag > 0 || cfg.Compaction.MaxLag > 0
 	for i := 0; i < len(list)-1 && list[i].next.Load() <= stable; i++ {
 		seg := compact.Segment{Base: list[i].base, Next: list[i].next.Load(), Size: list[i].size.Load()}
-		if hasLag && seg.Next > s.Progress.FirstDirty {
+		lagApplies := hasLag && seg.Next > s.Progress.FirstDirty
+		if lagApplies || cfg.RetentionAge >= 0 {
 			var err error
 			if seg.FirstTimestamp, seg.MaxTimestamp, err = l.timeRange(ctx, list[i]); err != nil {
 				return s, err
@@ -96,7 +97,12 @@ func (l cleanable) timeRange(ctx context.Context, seg *segment) (first, newest i
 		written, err := seg.modTime()
 		return written.UnixMilli(), written.UnixMilli(), err
 	}
-	if first = seg.firstTimestamp(); first < 0 {
+	first = seg.firstTS.Load()
+	if first <= 0 {
+		first = seg.firstTimestamp()
+		seg.firstTS.Store(first)
+	}
+	if first < 0 {
 		first = newest
 	}
 	return first, newest, err

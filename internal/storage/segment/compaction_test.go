@@ -330,3 +330,20 @@ func FuzzCompactionFiles(f *testing.F) {
 		}
 	})
 }
+
+func TestCompactionLetsOldKeysExpire(t *testing.T) {
+	m := newModel(t)
+	m.config.SegmentBytes = 1 << 20
+	m.config.RetentionAge, m.config.SegmentAge = 11*time.Minute, 17*time.Minute
+	m.log.Configure(m.config)
+	m.send(-1, "c")
+	for minute := 1; minute <= 30; minute++ {
+		m.send(-1, "h")
+		m.roll() // early, as near a storage limit
+		m.clean(time.Minute)
+		m.log.retain(t.Context(), m.now)
+		if gone, want := m.log.Offsets().Start > 0, minute > 11+17; gone != want {
+			t.Fatalf("first key is gone after %d minutes: got %v, want %v", minute, gone, want)
+		}
+	}
+}

@@ -52,6 +52,7 @@ type segment struct {
 	visibleEnd atomic.Int64 // offset after the visible bytes; -1 during an update
 	next       atomic.Int64 // offset after the last batch
 	maxTS      atomic.Int64 // largest MaxTimestamp in the headers, or unknownTimestamp
+	firstTS    atomic.Int64 // caches firstTimestamp for the cleaner, if positive
 
 	legacy atomic.Pointer[legacyScan] // nil until scanned
 	aborts atomic.Pointer[abortIndex] // may be nil once sealed and synced; see Log.abortsOf

@@ -50,9 +50,13 @@ func (c cleanable) State(context.Context, time.Time) (compact.State, error) {
 		if s.next > m.firstUnstable {
 			break
 		}
+		first := s.firstTimestamp
+		if first < 0 {
+			first = s.firstWrite
+		}
 		state.Segments = append(state.Segments, compact.Segment{
 			Base: s.base, Next: s.next, Size: s.size,
-			FirstTimestamp: s.orLastWrite(s.firstTimestamp), MaxTimestamp: s.orLastWrite(s.maxTimestamp),
+			FirstTimestamp: first, MaxTimestamp: s.orLastWrite(s.maxTimestamp),
 		})
 	}
 	return state, c.staleOr(nil)
