@@ -30,4 +30,13 @@
 // In a cluster, each producer has a second entry without a batch or marker. Its timestamp
 // is the broker's time of the last write, or 0 if that is unknown. Readers that do not
 // know such entries skip them.
+//
+// # Write times
+//
+// A single node stores those times apart. Its recovery replays up to a whole segment after the
+// snapshot, and a batch does not say when it was written. A producer whose last batch is below
+// the end offset, and that is not listed, has expired.
+//
+//	version i16 | CRC-32C of the rest | leader epoch i32 | log end offset i64
+//	for each producer: ID i64, broker's time of the last write i64
 package producer

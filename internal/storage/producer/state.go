@@ -34,7 +34,7 @@ type entry struct {
 	resumeEpoch int16 // that of firstSequence while resuming
 	n           int   // batches in use
 	batches     [RetainedBatches]Batch
-	lastSeen    int64 // time of the last write or of loading, Unix ms
+	lastSeen    int64 // time of the last write or, if that is unknown, of loading; Unix ms
 
 	lastWrite        int64            // MaxTimestamp of the last batch or marker
 	lastMarker       int64            // offset, or -1
@@ -79,7 +79,8 @@ type State struct {
 	ending    []Range // transactions whose marker is not committed yet, in marker order
 	aborts    Range
 	lastGuard storage.TxnGuard
-	lostAt    int64 // see AllowResume; 0 if nothing was lost
+	lostAt    int64  // see AllowResume; 0 if nothing was lost
+	changes   uint64 // see Changes
 
 	limiter *Limiter
 	holding atomic.Pointer[tenant.Holding]
@@ -195,6 +196,7 @@ func (p *State) touch(id, now int64) *entry {
 		p.link(e)
 	}
 	e.lastSeen = now
+	p.changes++
 	return e
 }
 
@@ -219,6 +221,7 @@ func (p *State) entries() iter.Seq[*entry] {
 // evicted itself.
 func (p *State) insert(e *entry) {
 	p.byID[e.id] = e
+	p.changes++
 	p.limiter.added(p)
 }
 
@@ -257,6 +260,7 @@ func (p *State) evictOldest() {
 func (p *State) evict(e *entry) {
 	p.unlink(e)
 	delete(p.byID, e.id)
+	p.changes++
 	p.limiter.removed(p, 1)
 }
 
@@ -305,6 +309,16 @@ func (p *State) Expire(now time.Time, age time.Duration) {
 	limit := now.Add(-age).UnixMilli()
 	for p.oldest != nil && p.oldest.lastSeen < limit {
 		p.evict(p.oldest)
+	}
+}
+
+// DropExpired removes the producers that a later state of the same log no longer has, except
+// those with an open transaction.
+func (p *State) DropExpired(later *State) {
+	for id, e := range p.byID {
+		if later.byID[id] == nil && !p.inTxn(e) {
+			p.evict(e)
+		}
 	}
 }
 

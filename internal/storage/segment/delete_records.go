@@ -105,7 +105,7 @@ func (l *Log) deleteSegmentsBelow(offset int64) {
 // deleteSegments deletes the first n segments of list. The caller holds syncMu.
 func (l *Log) deleteSegments(list []*segment, n int) error {
 	fsys, base := l.store.o.FS, list[n].base
-	// A crash can leave any of these segments first. Without its snapshot, recovery
+	// A crash can leave any of these segments first. Without a snapshot, recovery
 	// would forget the producers of the deleted batches.
 	err := l.ensureSnapshots(list[:n+1])
 	var postponed []byte // the snapshot at base, until there is space for it

@@ -27,6 +27,7 @@
 //	    <base>-<next>.swap          replaces the segments in that offset range
 //	    cleaner-checkpoint          compact.Progress
 //	    <offset>.snapshot           producer state; see package producer
+//	    producer-times              when each producer last wrote; never synced
 //	    leader-epoch-checkpoint     first offset of each leader epoch
 //	    log-start-offset-checkpoint written by DeleteRecords
 //	    <base>.<position>.cut       data that recovery truncated
@@ -59,6 +60,7 @@
 //
 // Producer state outlives its batches. Before old segments are deleted, the snapshot at
 // the new first segment is made durable. Only a disk without space for it reverses that order.
+// Large snapshots are removed once the checkpoint covers a later one (snapshot_thinning.go).
 //
 // A clean shutdown syncs every log, saves indexes and snapshots for large active
 // segments, writes the checkpoint, and finally writes the marker. The next

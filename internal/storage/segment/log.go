@@ -61,6 +61,8 @@ type failure struct{ err error }
 // state exists once a log is loaded. Log.mu guards it.
 type state struct {
 	producers      *producer.State
+	savedTimes     uint64 // producers.Changes as of producerTimesFile
+	thinned        thinning
 	cleaned        compact.Progress
 	active         *index    // index of the active segment
 	firstTimestamp int64     // MaxTimestamp of the active segment's first batch, or -1

@@ -20,8 +20,8 @@ func (l *Log) snapshotPath(offset int64) string {
 
 // missingSnapshot returns the producer state at the base of the last segment in list, or
 // nil if a valid snapshot file has it. A file is missing if the disk was slow or full, or
-// after a recovery or compaction. The state is then rebuilt from an older file and the
-// batch headers. The caller holds syncMu.
+// after a recovery, compaction or thinning. The state is then rebuilt from an older file and
+// the batch headers. The caller holds syncMu.
 func (l *Log) missingSnapshot(list []*segment) ([]byte, error) {
 	state := producer.NewState(producer.NewLimiter(l.store.o.ProducerBytes), new(sync.Mutex))
 	now, last, from := time.Now().UnixMilli(), len(list)-1, 0
@@ -49,13 +49,17 @@ func (l *Log) missingSnapshot(list []*segment) ([]byte, error) {
 			}
 		}
 	}
+	// Otherwise each rebuilt snapshot would pass all producers that ever wrote to the next.
+	l.mu.Lock()
+	state.DropExpired(l.producers)
+	l.mu.Unlock()
 	return state.Snapshot(), nil
 }
 
-// ensureSnapshots writes the missing snapshots between the segments of list. The caller
-// holds syncMu.
+// ensureSnapshots writes the snapshots that recovery needs if any segment of list becomes the
+// first. The last one that the checkpoint covers serves all before it. The caller holds syncMu.
 func (l *Log) ensureSnapshots(list []*segment) error {
-	for i := 1; i < len(list); i++ {
+	for i := max(lastBaseUpTo(list, l.lastCheckpointed()), 1); i < len(list); i++ {
 		snapshot, err := l.missingSnapshot(list[:i+1])
 		if snapshot != nil {
 			err = vfs.WriteFile(l.store.o.FS, l.snapshotPath(list[i].base), snapshot)

@@ -83,7 +83,7 @@ func (l *Log) load(now time.Time) error {
 func (l *Log) loadFrom(r *recovery) error {
 	steps := []func() error{
 		r.plan, r.readEpochs, r.readProducers, r.scan, r.checkComplete, r.restoreStart, r.skipLostOffsets, r.readProgress,
-		r.checkShared,
+		r.checkShared, r.readProducerTimes,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {

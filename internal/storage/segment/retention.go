@@ -10,13 +10,11 @@ import (
 // retain is the periodic retention pass over one log. It also expires idle
 // producers.
 func (l *Log) retain(ctx context.Context, now time.Time) {
+	l.expireProducers(now)
 	cfg := l.cfg.Load()
 	if !l.needsRetention(now, cfg) || l.ready() != nil {
 		return
 	}
-	l.mu.Lock()
-	l.producers.Expire(now, l.store.o.ProducerExpiry)
-	l.mu.Unlock()
 	l.deleteOldSegments(now, cfg, func(seg *segment) bool { return l.expired(ctx, seg, now, cfg) })
 }
 
@@ -140,11 +138,13 @@ func (s *Store) runRetention(ctx context.Context) {
 
 // retain runs the periodic pass over all logs and closes idle files.
 func (s *Store) retain(ctx context.Context, now time.Time) {
+	s.lastRetention.Store(&now)
 	for _, l := range s.all() {
 		if ctx.Err() != nil {
 			return
 		}
 		l.retain(ctx, now)
+		l.saveProducerTimes()
 	}
 	s.files.sweep()
 }

@@ -48,6 +48,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 
 func (s *Store) tryCheckpoint() {
 	err := s.checkpoint()
+	s.thinSnapshots()
 	if errors.Is(err, vfs.ErrDescriptors) {
 		s.warnDescriptors(err)
 		return
@@ -116,6 +117,7 @@ func (l *Log) shutdown() error {
 	}
 	err := l.sync(true)
 	if err == nil {
+		l.saveProducerTimes()
 		err = l.saveActive()
 	}
 	l.fail(errStopped)

@@ -161,7 +161,7 @@ func (l *Log) export(ctx context.Context, seg *segment, visit func(Exported) err
 	}
 	if e.Next == l.end.Load() {
 		l.mu.Lock()
-		e.Producers = l.producers.Snapshot()
+		e.Producers = l.producers.SnapshotWithIdleTimes()
 		l.mu.Unlock()
 	}
 	return visit(e)

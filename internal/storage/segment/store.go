@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/semaphore"
@@ -57,6 +58,8 @@ type Store struct {
 	reclaims  *semaphore.Weighted // limits concurrent reclaimDescriptor calls
 	stale     chan struct{}       // requests an early checkpoint
 	rolled    chan *Log           // logs waiting for retainAfterRoll
+
+	lastRetention atomic.Pointer[time.Time] // start of the last periodic pass, or nil
 
 	serials atomic.Uint32 // the last Log.serial
 
