@@ -780,6 +780,22 @@ tests:
               summary: the tenants hold over 80% of the capacity for offsets on a
               description: The largest holder is rejected first. kaasd_tenant_usage names it.
               runbook: docs/alerts.md#kaasdbudgetfilling
+  - name: KaasdTransactionalIDsFilling
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_budget_usage{instance="a",resource="transactional_id_bytes"}', values: '9x30'}
+      - {series: 'kaasd_budget_limit{instance="a",resource="transactional_id_bytes"}', values: '10x30'}
+      - {series: 'kaasd_budget_usage{instance="b",resource="transactional_id_bytes"}', values: '7x30'}
+      - {series: 'kaasd_budget_limit{instance="b",resource="transactional_id_bytes"}', values: '10x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdTransactionalIDsFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, resource: transactional_id_bytes}
+            exp_annotations:
+              summary: transactional IDs take over 80% of their memory budget on a
+              description: When it is full, idle IDs expire early and new tenants get few. kaasd_tenant_usage names the holders.
+              runbook: docs/alerts.md#kaasdtransactionalidsfilling
   - name: KaasdSharedLimitThrottling
     interval: 1m
     input_series:

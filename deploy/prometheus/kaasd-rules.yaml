@@ -231,6 +231,14 @@ groups:
           summary: the tenants hold over 80% of the capacity for {{ $labels.resource }} on {{ $labels.instance }}
           description: The largest holder is rejected first. kaasd_tenant_usage names it.
           runbook: docs/alerts.md#kaasdbudgetfilling
+      - alert: KaasdTransactionalIDsFilling
+        expr: kaasd_budget_usage{resource="transactional_id_bytes"} / kaasd_budget_limit > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: transactional IDs take over 80% of their memory budget on {{ $labels.instance }}
+          description: When it is full, idle IDs expire early and new tenants get few. kaasd_tenant_usage names the holders.
+          runbook: docs/alerts.md#kaasdtransactionalidsfilling
       - alert: KaasdSharedLimitThrottling
         expr: rate(kaasd_quota_shared_throttled_seconds_total[5m]) > 0.5
         for: 15m

@@ -153,21 +153,6 @@ type rejectedGrowth struct {
 // Enforced reports whether the growth must fail. It is false for a nil Rejection.
 func (j *Rejection) Enforced() bool { return j != nil && !j.Observed }
 
-// Donors returns the tenants whose expendable state may be dropped for the growth, in order
-// of preference. At a limit, that is only the rejected tenant. For a budget, unowned state
-// follows it, and a tenant that filled the budget while it was alone precedes it.
-func (j *Rejection) Donors() []Name {
-	if j.Cause == Limited {
-		return []Name{j.Tenant}
-	}
-	donors := []Name{j.Tenant, {}}
-	largest, held := j.ledger.Largest(j.Resource)
-	if !j.ledger.unfair.Load() && held > limit.FairMax(j.ledger.BudgetSize(j.Resource)) {
-		return append([]Name{largest}, donors...)
-	}
-	return donors
-}
-
 // Report counts j, and logs it with fields. It returns j if it is enforced, and otherwise nil.
 func (j *Rejection) Report(fields ...zap.Field) error {
 	if j == nil {

@@ -13,6 +13,14 @@ import (
 // No ID is kept for less than a scan, so one that is used after it is not missed.
 const maxScanAge = 10 * time.Second
 
+// A tenant gets minimumIDs on each broker even if other tenants' idle IDs must expire for them,
+// and loses none of those to another. minimumBytes keeps long names and large transactions from
+// taking more that way.
+const (
+	minimumIDs   = 10
+	minimumBytes = 64 << 10
+)
+
 // idleIDs finds the ID that a tenant needs least, among all shards of a broker. One scan
 // serves all tenants for a while, so a client that retries at a full budget costs little.
 type idleIDs struct {
@@ -26,6 +34,8 @@ type idleIDs struct {
 type idleID struct {
 	shard     *shard
 	entry     *entry
+	holding   *tenant.Holding
+	tenant    tenant.Name
 	keepUntil int64
 }
 
@@ -72,36 +82,69 @@ func (x *idleIDs) dropScan() {
 	x.byTenant = nil
 }
 
-// expireOne expires the ID that is furthest past its keepUntil, of the first donor that has
-// one. It reports whether it did.
-func (x *idleIDs) expireOne(now time.Time, donors []tenant.Name, maxTimeout time.Duration) bool {
-	for _, donor := range donors {
-		for {
-			id, found := x.pop(now, donor, maxTimeout)
-			if !found {
-				break
-			}
-			expired, err := id.expire(now, donor)
-			if expired || err != nil {
-				return expired
-			}
-		}
-	}
-	return false
+// demand is a tenant's need for the space of an idle ID.
+type demand struct {
+	*tenant.Rejection
+	forMinimum bool // any other tenant may have to give it
 }
 
-func (x *idleIDs) pop(now time.Time, donor tenant.Name, maxTimeout time.Duration) (id idleID, found bool) {
+// expireOne expires an ID for d, and reports whether it did.
+func (x *idleIDs) expireOne(now time.Time, d demand, maxTimeout time.Duration) bool {
+	donors := d.Donors()
+	for {
+		id, found := x.pop(now, d, donors, maxTimeout)
+		if !found {
+			return false
+		}
+		expired, err := id.expire(now)
+		if expired || err != nil {
+			return expired
+		}
+	}
+}
+
+// pop takes the ID that is furthest past its keepUntil: of all other tenants if d is for the
+// minimum, and otherwise or failing that, of the first donor that has one.
+func (x *idleIDs) pop(now time.Time, d demand, donors []tenant.Name, maxTimeout time.Duration) (idleID, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.byTenant == nil || now.Sub(x.scannedAt) > min(maxTimeout, maxScanAge) {
 		x.scan(now, maxTimeout)
 	}
+	var oldest *idleID
+	if d.forMinimum {
+		for name, ids := range x.byTenant {
+			if name == d.Tenant || !x.canGive(now, name, d.Tenant) {
+				continue
+			}
+			if oldest == nil || ids[0].keepUntil < oldest.keepUntil {
+				oldest = &ids[0]
+			}
+		}
+	}
+	for _, name := range donors {
+		if oldest == nil && x.canGive(now, name, d.Tenant) {
+			oldest = &x.byTenant[name][0]
+		}
+	}
+	if oldest == nil {
+		return idleID{}, false
+	}
+	x.byTenant[oldest.tenant] = x.byTenant[oldest.tenant][1:]
+	return *oldest, true
+}
+
+// canGive reports whether the first ID of donor may expire for recipient. The caller holds mu.
+func (x *idleIDs) canGive(now time.Time, donor, recipient tenant.Name) bool {
 	ids := x.byTenant[donor]
 	if len(ids) == 0 || now.UnixMilli() <= ids[0].keepUntil {
-		return id, false
+		return false
 	}
-	x.byTenant[donor] = ids[1:]
-	return ids[0], true
+	if donor == recipient || donor.IsZero() {
+		return true
+	}
+	// The Ledger's count includes IDs that are being expired, or are about to be rejected.
+	return len(ids) > minimumIDs && !ids[0].holding.WithinLimit(tenant.TransactionalIDs)
 }
 
 func (x *idleIDs) scan(now time.Time, maxTimeout time.Duration) {
@@ -112,7 +155,7 @@ func (x *idleIDs) scan(now time.Time, maxTimeout time.Duration) {
 			e.inspect(func() {
 				if e.state.Status != Ongoing && !e.holding.IsExempt() {
 					name := e.holding.Tenant()
-					x.byTenant[name] = append(x.byTenant[name], idleID{s, e, e.state.keepUntil(maxTimeout)})
+					x.byTenant[name] = append(x.byTenant[name], idleID{s, e, e.holding, name, e.state.keepUntil(maxTimeout)})
 				}
 			})
 		}
@@ -124,7 +167,7 @@ func (x *idleIDs) scan(now time.Time, maxTimeout time.Duration) {
 
 // expire deletes the ID unless it has changed since the scan. The caller holds the semaphore
 // of another ID, so it must not wait for this one.
-func (id idleID) expire(now time.Time, donor tenant.Name) (expired bool, err error) {
+func (id idleID) expire(now time.Time) (expired bool, err error) {
 	s, e := id.shard, id.entry
 	select {
 	case e.semaphore <- struct{}{}:
@@ -136,7 +179,7 @@ func (id idleID) expire(now time.Time, donor tenant.Name) (expired bool, err err
 	e.inspect(func() {
 		finished := e.state.Status != Ongoing && len(e.decisions) == 0
 		unchanged := !e.removed && e.state.keepUntil(s.opts.MaxTimeout) == id.keepUntil
-		due = finished && unchanged && e.holding.Tenant() == donor
+		due = finished && unchanged && e.holding.Tenant() == id.tenant
 	})
 	if !due {
 		return false, nil

@@ -69,13 +69,13 @@ func (s *shard) reserveID(now time.Time, e *entry) error {
 // all that this broker has and still fail, because the total includes other brokers.
 func (s *shard) countID(now time.Time, e *entry) error {
 	rejection := e.holding.TryReserve(tenant.TransactionalIDs, 1)
-	if !rejection.Enforced() || !s.opts.idle.expireOne(now, rejection.Donors(), s.opts.MaxTimeout) {
+	if !rejection.Enforced() || !s.opts.idle.expireOne(now, demand{Rejection: rejection}, s.opts.MaxTimeout) {
 		return s.report(e, rejection)
 	}
 	if e.holding.TryReserve(tenant.TransactionalIDs, 1).Enforced() {
 		e.holding.Add(tenant.TransactionalIDs, 1)
 		// A second expiry makes the tenant approach a limit that was lowered.
-		s.opts.idle.expireOne(now, rejection.Donors(), s.opts.MaxTimeout)
+		s.opts.idle.expireOne(now, demand{Rejection: rejection}, s.opts.MaxTimeout)
 	}
 	return nil
 }
@@ -83,10 +83,24 @@ func (s *shard) countID(now time.Time, e *entry) error {
 // reserve charges an entry for its growth in advance. It expires idle IDs if necessary.
 func (s *shard) reserve(now time.Time, e *entry, r tenant.Resource, n int64) error {
 	rejection := e.holding.TryReserve(r, n)
-	for rejection.Enforced() && s.opts.idle.expireOne(now, rejection.Donors(), s.opts.MaxTimeout) {
+	forMinimum := false // stays set, whatever the tenant's concurrent requests reserve meanwhile
+	for rejection.Enforced() {
+		if rejection.AtFairBudget() && e.withinMinimum(n) {
+			forMinimum = true
+		}
+		if !s.opts.idle.expireOne(now, demand{rejection, forMinimum}, s.opts.MaxTimeout) {
+			break
+		}
 		rejection = e.holding.TryReserve(r, n)
 	}
 	return s.report(e, rejection)
+}
+
+// withinMinimum reports whether the tenant of an entry, which is counted already, stays within
+// minimumIDs and minimumBytes if it grows by n bytes.
+func (e *entry) withinMinimum(n int64) bool {
+	return e.holding.TenantHeld(tenant.TransactionalIDs) <= minimumIDs &&
+		e.holding.TenantHeld(tenant.Transactions)+n <= minimumBytes
 }
 
 // report counts and logs a rejection, which may be nil, and returns it if it is enforced.
