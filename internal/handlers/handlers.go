@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/codec/record"
 	"kaasd/internal/credstore"
 	"kaasd/internal/delegation"
 	"kaasd/internal/group"
@@ -115,6 +116,7 @@ type Handlers struct {
 	Options
 	Dependencies
 	fetchSessions  *fetchsession.Cache
+	recompression  *record.Budget
 	groupConfigs   groupConfigHoldings
 	deletions      recentDeletions
 	loginLimiter   *auth.LoginLimiter
@@ -141,6 +143,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.routes = indexRoutes(h.table())
 	h.metrics = newMetrics(reg, h.routes, o)
 	h.fetchSessions = fetchsession.NewCache(deps.Tenants, o.FetchSessionMemory)
+	h.recompression = record.NewBudget(int(o.DecompressionBytes))
 	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	h.Metadata.Subscribe(h.closeRevokedSessions)

@@ -35,6 +35,9 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		return nil, err
 	}
 	p := produceCall{h: h, c: c, resp: newProduceResponse(req), partitions: countPartitions(req)}
+	if h.clustered() {
+		p.admitGrowth = func() error { return c.admitGrowth(req) }
+	}
 	if err := p.validate(req); err != nil {
 		p.failAll(err)
 	} else {
@@ -92,6 +95,8 @@ type produceCall struct {
 	commits    partition.Commits
 	failed     bool
 	claims     map[kafka.TopicID]error // results of claim
+
+	admitGrowth func() error // see partition.AppendOptions
 
 	staged      []stagedBatch
 	stagedBytes int
@@ -193,6 +198,7 @@ func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
 		Waiter: (*decoderWaiter)(p.c), Together: p.partitions,
+		Recompression: p.h.recompression, AdmitGrowth: p.admitGrowth,
 	}
 	if transactional(requested.Records.Bytes) {
 		p.stage(log, requested.Records.Bytes, o, out)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
 
@@ -82,6 +83,15 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 	defer cancel()
 	if err := c.h.RemoteStore.WaitForCapacity(ctx); err != nil {
 		return fmt.Errorf("wait for upload capacity: %w", err)
+	}
+	return nil
+}
+
+// admitGrowth is awaitCapacity for each batch that recompression has multiplied. One small
+// request could otherwise add gigabytes to the upload buffers.
+func (c *call) admitGrowth(req *message.ProduceRequest) error {
+	if err := c.awaitCapacity(req); err != nil {
+		return kafka.Errorf(kafka.NotEnoughReplicas, "this broker's upload buffers stayed full until the request timed out")
 	}
 	return nil
 }

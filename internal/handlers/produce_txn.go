@@ -11,7 +11,7 @@ import (
 )
 
 // maxStagedBytes bounds the batches that await verification. Recompressed ones can
-// be much larger than their request.
+// be twice as large as their request.
 const maxStagedBytes = 2 << 20
 
 // stagedBatch is a transactional batch that awaits verification.

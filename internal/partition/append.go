@@ -20,6 +20,11 @@ type AppendOptions struct {
 	DecompressionBytes int64 // limit.Budgets.Decompression
 	Waiter             record.Waiter
 	Together           int // see storage.AppendOptions
+
+	Recompression *record.Budget // may be nil
+	// AdmitGrowth, if set, is called before a batch is appended that recompression has more than
+	// doubled. It may wait, and its error rejects the batch.
+	AdmitGrowth func() error
 }
 
 // Append validates a produced batch, applies the topic's compression.type and
@@ -29,11 +34,23 @@ type AppendOptions struct {
 // The batch may not be committed yet when Append returns; see Commits. A
 // transactional batch goes through Stage instead.
 func (p *Partition) Append(records []byte, o AppendOptions) (storage.Appended, []record.RecordError, error) {
+	return p.validateAndAppend(records, o, storage.AppendOptions{})
+}
+
+func (p *Partition) validateAndAppend(
+	records []byte, o AppendOptions, logOptions storage.AppendOptions,
+) (storage.Appended, []record.RecordError, error) {
 	b, invalid, err := validate(records, o)
 	if err != nil {
 		return storage.Appended{}, invalid, err
 	}
-	appended, err := p.append(b, o, storage.AppendOptions{})
+	defer o.Recompression.Release(records, b)
+	if len(b) > 2*len(records) && o.AdmitGrowth != nil {
+		if err := o.AdmitGrowth(); err != nil {
+			return storage.Appended{}, nil, err
+		}
+	}
+	appended, err := p.append(b, o, logOptions)
 	return appended, nil, err
 }
 
@@ -68,7 +85,7 @@ func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordErr
 	limits := record.Limits{
 		MaxBytes: o.Topic.MaxMessageBytes, Now: o.Now.UnixMilli(), Before: o.Topic.TimestampBefore, After: o.Topic.TimestampAfter,
 		AppendTime: o.Topic.AppendTime, Compacted: o.Topic.Log.Compact, ZstdAllowed: o.ZstdAllowed,
-		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes), Waiter: o.Waiter,
+		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes), Waiter: o.Waiter, Budget: o.Recompression,
 	}
 	limits.Codec, limits.Recompress = record.CodecOf(o.Topic.Compression)
 	return record.Validate(records, limits)

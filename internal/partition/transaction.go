@@ -14,6 +14,7 @@ import (
 type TxnBatch struct {
 	partition *Partition
 	batch     record.Batch
+	convert   bool // batch is as produced, and Append recompresses it
 	settings  AppendOptions
 	options   storage.AppendOptions
 }
@@ -26,6 +27,12 @@ func (p *Partition) Stage(records []byte, o AppendOptions) (TxnBatch, []record.R
 		return TxnBatch{}, invalid, err
 	}
 	b := TxnBatch{partition: p, batch: batch, settings: o, options: storage.AppendOptions{FromZero: o.TxnV2}}
+	// A request stages many batches and then waits for the coordinator. If they held memory
+	// meanwhile, two requests could wait for each other's.
+	b.convert = o.Recompression.Release(records, batch)
+	if b.convert {
+		b.batch = records
+	}
 	err = b.BeginVerification()
 	return b, nil, err
 }
@@ -48,6 +55,10 @@ func (b *TxnBatch) Size() int { return len(b.batch) }
 // marker of the producer came after the verification began (KAFKA-14884).
 func (b *TxnBatch) Append(now time.Time) (storage.Appended, error) {
 	b.settings.Now = now
+	if b.convert {
+		appended, _, err := b.partition.validateAndAppend(b.batch, b.settings, b.options)
+		return appended, err
+	}
 	return b.partition.append(b.batch, b.settings, b.options)
 }
 

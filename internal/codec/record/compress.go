@@ -25,38 +25,48 @@ var compressors = [...]sync.Pool{
 
 var errBufferFull = errors.New("compressed size exceeds the limit")
 
-// limitedBuffer fails a write that would grow it beyond limit bytes.
+// limitedBuffer fails a write that would grow it beyond limit bytes. Beyond keep bytes, it
+// only counts.
 type limitedBuffer struct {
-	bytes []byte
-	limit int
+	bytes             []byte
+	size, keep, limit int
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if len(p) > b.limit-len(b.bytes) {
+	if len(p) > b.limit-b.size {
 		return 0, errBufferFull
 	}
-	b.bytes = append(b.bytes, p...)
+	b.size += len(p)
+	if b.size <= b.keep {
+		b.bytes = append(b.bytes, p...)
+	}
 	return len(p), nil
 }
 
-// compressStream compresses what write produces and appends it to dst. Writes
-// fail with errBufferFull once dst would exceed limit bytes. An unknown codec
-// is treated as None.
-func compressStream(dst []byte, c Codec, limit int, write func(io.Writer) error) ([]byte, error) {
-	out := &limitedBuffer{dst, limit}
+// compress adds the compressed form of what write produces, and hands the bytes over to the
+// caller. An unknown codec is treated as None.
+func (b *limitedBuffer) compress(c Codec, write func(io.Writer) error) ([]byte, error) {
 	if c == None || !c.known() {
-		err := write(out)
-		return out.bytes, err
+		err := write(b)
+		return b.bytes, err
 	}
 	w := compressors[c].Get().(compressor)
-	w.Reset(out)
+	w.Reset(b)
 	err := write(w)
 	if err == nil {
 		err = w.Close()
 	}
-	dst, out.bytes = out.bytes, nil // the pooled compressor still points to out
+	out := b.bytes
+	b.bytes = nil // the pooled compressor still points to b
 	compressors[c].Put(w)
-	return dst, err
+	return out, err
+}
+
+// compressStream compresses what write produces and appends it to dst. Writes
+// fail with errBufferFull once dst would exceed limit bytes.
+func compressStream(dst []byte, c Codec, limit int, write func(io.Writer) error) ([]byte, error) {
+	out := &limitedBuffer{bytes: dst, size: len(dst), keep: limit, limit: limit}
+	return out.compress(c, write)
 }
 
 // compress appends the compressed form of raw to dst.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"io"
 
 	"kaasd/internal/kafka"
 )
@@ -24,6 +23,7 @@ type Limits struct {
 	// Recompress converts a batch of another codec to Codec (compression.type).
 	Recompress bool
 	Codec      Codec
+	Budget     *Budget // for the result; nil is unlimited
 
 	// MaxWindow is the memory in bytes for a zstd window or a snappy block.
 	// 8 MiB is always allowed; 0 means 128 MiB.
@@ -48,6 +48,8 @@ const noTimestamp = -1
 // aliases records unless it was recompressed. Errors are *kafka.Error with the
 // code InvalidRecord, UnsupportedCompressionType, MessageTooLarge,
 // CorruptMessage or InvalidTimestamp.
+//
+// The caller must release the result from l.Budget before it validates another batch.
 //
 // Without ValidateCompressed, a compressed batch is still decompressed and
 // checked if it is recompressed, if the topic is compacted, or if the timestamps
@@ -171,25 +173,6 @@ type validator struct {
 	errs         []RecordError
 }
 
-// recompress checks the records and converts them to the topic's codec in one
-// streaming pass, which stops as soon as the result exceeds MaxBytes.
-func (v *validator) recompress() (Batch, error) {
-	out := append(make(Batch, 0, len(v.batch)), v.batch[:HeaderSize]...)
-	err := withDecoder(v.Waiter, v.maxWindow(), func(d *decoder) (err error) {
-		out, err = compressStream(out[:HeaderSize], v.Codec, v.MaxBytes, func(w io.Writer) error {
-			d.tee = w
-			return v.checkDecompressed(d)
-		})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	out[22] = out[22]&^codecMask | byte(v.Codec)
-	out.seal()
-	return out, nil
-}
-
 func (v *validator) checkDecompressed(d *decoder) error {
 	d.strict = true
 	d.open(v.batch.Codec(), v.batch[HeaderSize:])
@@ -244,6 +227,10 @@ func (v *validator) reject(i int32, message string) {
 func (v *validator) clientError(err error) error {
 	_, codecFailed := errors.AsType[*decompressError](err)
 	switch {
+	case errors.Is(err, errBufferFull) && v.maxResult() < v.MaxBytes:
+		return kafka.Errorf(kafka.MessageTooLarge, "conversion to the topic's compression.type (%s) enlarges the batch by more than "+
+			"the memory budget of %d bytes (send smaller batches, set compression.type=producer or raise memory.limit)",
+			v.Codec, v.Budget.size)
 	case errors.Is(err, errBufferFull):
 		return kafka.Errorf(kafka.MessageTooLarge, "batch exceeds the topic's max.message.bytes of %d after conversion to its compression.type (%s)",
 			v.MaxBytes, v.Codec)
