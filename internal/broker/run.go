@@ -84,6 +84,7 @@ func (b *Broker) services() []service {
 	first, last := b.backend.services()
 	return slices.Concat(first, b.controlService(), []service{
 		{"server", b.server.Run},
+		{"fetch sessions", b.handlers.ExpireFetchSessions},
 		{"credentials", b.credentials.Run},
 		{"quotas", b.runQuotas},
 		{"stored tenants", b.watchAuthorizer},

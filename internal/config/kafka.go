@@ -104,8 +104,9 @@ var rules = []rule{
 		log.flush.offset.checkpoint.interval.ms log.flush.start.offset.checkpoint.interval.ms log.index.size.max.bytes log.initial.task.delay.ms
 		log.message.format.version log.preallocate log.roll.jitter.* log.segment.delete.delay.ms producer.id.expiration.check.interval.ms`},
 	{class: irrelevant, note: "Threads and queues", names: `background.threads delete.records.purgatory.* fetch.purgatory.*
-		max.incremental.fetch.session.cache.slots max.request.partition.size.limit num.io.threads num.network.threads num.recovery.threads.per.data.dir
+		max.request.partition.size.limit num.io.threads num.network.threads num.recovery.threads.per.data.dir
 		producer.purgatory.* queued.max.requests socket.listen.backlog.size`},
+	{class: irrelevant, note: "A part of memory.limit bounds fetch sessions", names: `max.incremental.fetch.session.cache.slots`},
 	{class: irrelevant, note: "JVM and its metrics", names: `confluent.metrics.* confluent.support.* kafka.metrics.* metric.reporters metrics.num.samples
 		metrics.recording.level metrics.sample.window.ms ssl.secure.random.implementation telemetry.max.bytes`},
 	{class: irrelevant, note: "Client settings, which Kafka brokers ignore too", names: `sasl.mechanism sasl.mechanisms sasl.password sasl.username

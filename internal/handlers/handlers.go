@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"context"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -154,6 +155,12 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.countGroupConfigs()
 	h.warnAboutStoredOffsetsTopic()
 	return h
+}
+
+// ExpireFetchSessions ends abandoned fetch sessions until ctx is canceled.
+func (h *Handlers) ExpireFetchSessions(ctx context.Context) error {
+	h.fetchSessions.Run(ctx)
+	return nil
 }
 
 // crash panics on a new goroutine, where nothing can recover.

@@ -1,6 +1,8 @@
 package fetchsession
 
 import (
+	"container/list"
+	"context"
 	"math"
 	"math/rand/v2"
 	"sync"
@@ -9,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/tenant"
@@ -21,8 +24,14 @@ const (
 )
 
 const (
-	maxSessions = 1000            // max.incremental.fetch.session.cache.slots
-	evictionAge = 2 * time.Minute // idle time after which a new session may evict an old one
+	// sessionBytes is the estimated size of a session and its Holding, without names and partitions.
+	sessionBytes = 1024
+
+	// After evictionAge without a request, a session ends if another needs its memory or its
+	// tenant has no connection. maxIdle allows for a consumer that is paused or throttled.
+	evictionAge   = 2 * time.Minute
+	maxIdle       = 15 * time.Minute
+	sweepInterval = 10 * time.Second
 )
 
 // Cache holds the sessions of a broker. It is safe for concurrent use.
@@ -31,6 +40,7 @@ type Cache struct {
 
 	mu       sync.Mutex // held only briefly: never while a session's partitions are visited
 	sessions map[int32]*session
+	byUse    list.List  // of *session, least recently used first
 	removed  []*session // to be closed by unlock
 }
 
@@ -39,7 +49,7 @@ func NewCache(tenants *tenant.Ledger, memory int64) *Cache {
 	if tenants == nil {
 		tenants = tenant.New(zap.NewNop())
 	}
-	tenants.SetBudget(tenant.FetchSessions, tenant.Budget{Size: maxSessions})
+	tenants.SetBudget(tenant.FetchSessions, tenant.Budget{Size: memory / (sessionBytes + limit.FetchSessionPartitionBytes)})
 	tenants.SetBudget(tenant.FetchSessionBytes, tenant.Budget{Size: memory})
 	return &Cache{tenants: tenants, sessions: map[int32]*session{}}
 }
@@ -48,7 +58,33 @@ func NewCache(tenants *tenant.Ledger, memory int64) *Cache {
 func (c *Cache) Size() (sessions, partitions int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.sessions), int(c.tenants.Total(tenant.FetchSessionBytes) / limit.FetchSessionPartitionBytes)
+	for _, s := range c.sessions {
+		partitions += (int(s.holding.Held(tenant.FetchSessionBytes)) - s.overhead) / limit.FetchSessionPartitionBytes
+	}
+	return len(c.sessions), partitions
+}
+
+// Run ends abandoned sessions until ctx is canceled.
+func (c *Cache) Run(ctx context.Context) {
+	for ctxtime.Sleep(ctx, sweepInterval) {
+		c.sweep(time.Now())
+	}
+}
+
+func (c *Cache) sweep(now time.Time) {
+	c.mu.Lock()
+	defer c.unlock()
+	for next := c.byUse.Front(); next != nil; {
+		s := next.Value.(*session)
+		next = next.Next()
+		idle := now.Sub(s.lastUsed)
+		if idle < evictionAge {
+			return
+		}
+		if idle >= maxIdle || s.holding.TenantHeld(tenant.Connections) == 0 {
+			c.removeLocked(s)
+		}
+	}
 }
 
 // Begin applies req to its session and returns the partitions to read, in order. They are a
@@ -110,6 +146,7 @@ func (c *Cache) advance(user string, req *message.FetchRequest, byID bool, now t
 		return nil, kafka.Errorf(kafka.FetchSessionTopicIDError, "fetch session %d cannot switch between topic names and IDs", s.id)
 	}
 	s.lastUsed = now
+	c.byUse.MoveToBack(s.use)
 	s.epoch = nextEpoch(s.epoch)
 	return s, nil
 }
@@ -128,6 +165,7 @@ func (c *Cache) Create(client tenant.Owner, positions []Position, byID bool, now
 		return 0
 	}
 	s := &session{user: client.User, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
+	s.overhead = sessionBytes + len(client.User) + len(client.ClientID)
 	if !c.admit(s, len(positions), now) {
 		s.holding.Close()
 		return 0
@@ -140,9 +178,11 @@ func (c *Cache) Create(client tenant.Owner, positions []Position, byID bool, now
 func (c *Cache) admit(s *session, n int, now time.Time) bool {
 	c.mu.Lock()
 	defer c.unlock()
-	if !c.reserve(s, tenant.FetchSessions, 1, now) || !c.reserve(s, tenant.FetchSessionBytes, n*limit.FetchSessionPartitionBytes, now) {
+	if !c.reserve(s, s.overhead+n*limit.FetchSessionPartitionBytes, now) {
 		return false
 	}
+	s.holding.Add(tenant.FetchSessions, 1)
+	s.use = c.byUse.PushBack(s)
 	s.id = c.unusedID()
 	c.sessions[s.id] = s
 	return true
@@ -152,16 +192,18 @@ func (c *Cache) admit(s *session, n int, now time.Time) bool {
 func (c *Cache) resize(s *session, n int, now time.Time) bool {
 	c.mu.Lock()
 	defer c.unlock()
-	return c.sessions[s.id] == s && c.reserve(s, tenant.FetchSessionBytes, n*limit.FetchSessionPartitionBytes, now)
+	return c.sessions[s.id] == s && c.reserve(s, n*limit.FetchSessionPartitionBytes, now)
 }
 
-// reserve changes what s holds by n. It evicts idle sessions if necessary.
-func (c *Cache) reserve(s *session, r tenant.Resource, n int, now time.Time) bool {
-	rejection := s.holding.TryReserve(r, int64(n))
-	for rejection.Enforced() && c.evictIdle(now) {
-		rejection = s.holding.TryReserve(r, int64(n))
+// reserve changes what s holds by n bytes. It evicts idle sessions if necessary. A failure is not
+// reported as a rejection, because the consumer is served without a session.
+func (c *Cache) reserve(s *session, n int, now time.Time) bool {
+	for s.holding.TryReserve(tenant.FetchSessionBytes, int64(n)).Enforced() {
+		if !c.evictIdle(now) {
+			return false
+		}
 	}
-	return rejection.Report() == nil
+	return true
 }
 
 // Remove closes the session of f, if it has one.
@@ -179,6 +221,7 @@ func (c *Cache) remove(s *session) {
 func (c *Cache) removeLocked(s *session) {
 	if c.sessions[s.id] == s {
 		delete(c.sessions, s.id)
+		c.byUse.Remove(s.use)
 		s.holding.Close()
 		c.removed = append(c.removed, s)
 	}
@@ -197,13 +240,11 @@ func (c *Cache) unlock() {
 // evictIdle removes the least recently used session if it has been idle for
 // evictionAge, and reports whether it did.
 func (c *Cache) evictIdle(now time.Time) bool {
-	var oldest *session
-	for _, s := range c.sessions {
-		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) {
-			oldest = s
-		}
+	if c.byUse.Len() == 0 {
+		return false
 	}
-	if oldest == nil || now.Sub(oldest.lastUsed) < evictionAge {
+	oldest := c.byUse.Front().Value.(*session)
+	if now.Sub(oldest.lastUsed) < evictionAge {
 		return false
 	}
 	c.removeLocked(oldest)

@@ -2,13 +2,20 @@ package fetchsession
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/tenant"
 )
+
+// smallSession is the size of a session with one partition and no names.
+const smallSession = sessionBytes + limit.FetchSessionPartitionBytes
 
 func TestEpochWraps(t *testing.T) {
 	if got := nextEpoch(1<<31 - 1); got != 1 {
@@ -17,7 +24,8 @@ func TestEpochWraps(t *testing.T) {
 }
 
 func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
-	c, now := NewCache(nil, 1<<20), time.Unix(1000, 0)
+	const maxSessions = 1200
+	c, now := NewCache(nil, maxSessions*smallSession), time.Unix(1000, 0)
 	one := []Position{{Key: Key{Topic: "t"}}}
 	for i := range maxSessions {
 		if c.Create(tenant.Owner{}, one, false, now) == 0 {
@@ -36,7 +44,7 @@ func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
 }
 
 func TestMemoryBudgetLimitsPartitions(t *testing.T) {
-	c, now := NewCache(nil, 2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
+	c, now := NewCache(nil, sessionBytes+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
 	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
 	id := c.Create(tenant.Owner{}, two, false, now)
 	if id == 0 {
@@ -55,7 +63,7 @@ func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 }
 
 func TestIdleSessionsAreEvictedForMemory(t *testing.T) {
-	c, now := NewCache(nil, 2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
+	c, now := NewCache(nil, 2*smallSession), time.Unix(1000, 0)
 	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
 	c.Create(tenant.Owner{}, two[:1], false, now)
 	c.Create(tenant.Owner{}, two[1:], false, now)
@@ -65,14 +73,14 @@ func TestIdleSessionsAreEvictedForMemory(t *testing.T) {
 }
 
 func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
-	alice, bob := tenant.Owner{User: "alice"}, tenant.Owner{User: "bob"}
+	alice, bob := tenant.Owner{User: "alice"}, tenant.Owner{User: "bob", ClientID: "id"}
 	one := []Position{{Key: Key{Topic: "t"}}}
-	for name, tt := range map[string]struct{ partitions, ofAlice, ofBob int }{
-		"count":  {10_000, 899, 90}, // 90% of what the other has left
-		"memory": {100, 89, 9},
+	for name, tt := range map[string]struct{ sessions, ofAlice, ofBob int }{
+		"large": {1000, 899, 90}, // 90% of what the other has left
+		"small": {100, 89, 9},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, now := NewCache(nil, int64(tt.partitions)*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
+			c, now := NewCache(nil, int64(tt.sessions*(smallSession+len("alice")))), time.Unix(1000, 0)
 			fill := func(owner tenant.Owner) (n int) {
 				for c.Create(owner, one, false, now) != 0 {
 					n++
@@ -94,7 +102,7 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 }
 
 func TestRejectedSessionHoldsNothing(t *testing.T) {
-	c, now := NewCache(nil, 2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
+	c, now := NewCache(nil, sessionBytes+int64(len("bob"))+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
 	three := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}, {Key: Key{Topic: "c"}}}
 	if c.Create(tenant.Owner{User: "alice"}, three, false, now) != 0 {
 		t.Fatal("alice got a session above the budget")
@@ -102,4 +110,40 @@ func TestRejectedSessionHoldsNothing(t *testing.T) {
 	if c.Create(tenant.Owner{User: "bob"}, three[:2], false, now) == 0 {
 		t.Error("bob, who is alone, does not get the whole budget")
 	}
+}
+
+func TestFetchWithoutSessionIsNoRejection(t *testing.T) {
+	core, logs := observer.New(zap.InfoLevel)
+	c := NewCache(tenant.New(zap.New(core)), 1)
+	if id := c.Create(tenant.Owner{User: "alice"}, make([]Position, 1), false, time.Now()); id != 0 || logs.Len() > 0 {
+		t.Errorf("got session %d and the log %v, want neither", id, logs.All())
+	}
+}
+
+func TestAbandonedSessionsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewCache(nil, 1<<20)
+		go c.Run(t.Context())
+		ids := map[string]int32{}
+		for _, user := range []string{"active", "paused", "gone"} {
+			ids[user] = c.Create(tenant.Owner{User: user}, make([]Position, 1), false, time.Now())
+		}
+		c.tenants.Open(tenant.Owner{User: "paused"}).Add(tenant.Connections, 1)
+		for minute := int32(1); minute < 20; minute++ {
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			req := &message.FetchRequest{SessionID: ids["active"], SessionEpoch: minute}
+			if _, _, err := c.Begin("active", req, false, View{}, time.Now()); err != nil {
+				t.Fatal(err)
+			}
+			for user, want := range map[string]bool{"paused": minute < 15, "gone": minute < 2} {
+				if got := c.find(user, ids[user]) != nil; got != want {
+					t.Fatalf("%s has its session after %d minutes: got %v, want %v", user, minute, got, want)
+				}
+			}
+		}
+		if got := c.tenants.Total(tenant.FetchSessions); got != 1 {
+			t.Errorf("the tenants hold %d sessions, want 1", got)
+		}
+	})
 }

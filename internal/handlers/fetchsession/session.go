@@ -2,6 +2,7 @@ package fetchsession
 
 import (
 	"cmp"
+	"container/list"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +31,9 @@ type session struct {
 	// Guarded by Cache.mu.
 	epoch    int32 // expected in the next request
 	lastUsed time.Time
+	use      *list.Element // in Cache.byUse
 	holding  *tenant.Holding
+	overhead int // bytes that it holds besides its partitions
 
 	inbox inbox
 
