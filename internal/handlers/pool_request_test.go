@@ -13,10 +13,12 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
+	"kaasd/internal/tenant"
 )
 
 // floodPool has the clients with the ID "flood".
-func floodPool(pool policy.Pool) *policy.Policy {
+func floodPool(limits tenant.Limits) *policy.Policy {
+	pool := policy.Pool{Limits: limits}
 	pool.Name, pool.Weight = "p", 1
 	pool.Selector = policy.Selector{ClientIDs: []policy.Pattern{"flood"}}
 	return &policy.Policy{Pools: []policy.Pool{pool}}
@@ -97,7 +99,7 @@ func TestConnectionsDoNotRaiseAPoolsRequestLimit(t *testing.T) {
 		for _, reconnect := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				r := newFixture(t)
-				r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+				r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
 				r.slowDown(key, cost)
 				api, _ := message.Lookup(key)
 				times := r.flood(key, 1, api.NewRequest(), reconnect, func() {
@@ -131,7 +133,7 @@ func TestPoolCapsOnlyTheThrottleOfRequestsThatKeepAMemberAlive(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newFixture(t)
-			r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+			r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
 			r.slowDown(key, time.Second)
 			api, _ := message.Lookup(key)
 			if got := r.connectWithID("flood").send(key, 1, api.NewRequest()).muted(); !about(got, want) {
@@ -146,7 +148,7 @@ func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
 	for first, want := range map[kafka.APIKey]time.Duration{kafka.KeyListGroups: 49 * time.Second, kafka.KeyHeartbeat: 11 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newFixture(t)
-			r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+			r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
 			p := r.connectWithID("flood")
 			api, _ := message.Lookup(first)
 			p.send(first, 1, api.NewRequest())
@@ -168,7 +170,7 @@ func TestLookupsByTimeCountAsFetched(t *testing.T) {
 	}
 	for name, limit := range map[string]func(*fixture){
 		"quota": func(r *fixture) { r.set(entry("client-id=flood", kafka.ConsumerByteRate, float64(size))) },
-		"pool":  func(r *fixture) { r.Quotas.SetPolicy(floodPool(policy.Pool{Budget: budget})) },
+		"pool":  func(r *fixture) { r.Quotas.SetPolicy(floodPool(tenant.Limits{Rates: budget})) },
 		"topic rule": func(r *fixture) {
 			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: budget}}})
 		},

@@ -132,7 +132,8 @@ func TestAllowanceComesOutOfTheTenantsFairLimit(t *testing.T) {
 
 func TestPoolOfThePolicyFileHasNoAllowance(t *testing.T) {
 	r := withLimitedTeams(t, "produce", "1MiB")
-	pool := policy.Pool{Name: "p", Weight: 1, MaxConnections: 1, Selector: policy.Selector{Users: []policy.Pattern{"alice"}}}
+	pool := policy.Pool{Name: "p", Selector: policy.Selector{Users: []policy.Pattern{"alice"}}}
+	pool.Limits = tenant.Limits{Weight: 1, Max: tenant.Amounts{tenant.Connections: 1}}
 	p := &policy.Policy{Pools: []policy.Pool{pool}}
 	r.Quotas.SetPolicy(p)
 	r.Tenants.SetPolicy(p.Tenants())

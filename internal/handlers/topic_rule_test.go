@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
+	"kaasd/internal/tenant"
 )
 
 func TestTopicRuleHoldsForShortLivedProducers(t *testing.T) {
@@ -47,7 +48,7 @@ func TestPoolRequestChargesAcksZero(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
 		everyone := policy.Selector{Users: []policy.Pattern{"*"}}
-		r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{{Name: "p", Selector: everyone, Weight: 1, Request: 10}}})
+		r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{{Name: "p", Selector: everyone, Limits: tenant.Limits{Weight: 1, Request: 10}}}})
 		p := r.connect(plainListener)
 		p.readTime = time.Second
 		got := p.send(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 0, sized(100)))

@@ -21,7 +21,7 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 		r.Pool = m.pool.Name
 		r.Stored = m.pool.Stored != nil
 		if !m.pool.Observe {
-			r.MaxConnections = m.pool.MaxConnections
+			r.MaxConnections = m.pool.MaxConnections()
 		}
 		r.PoolMode = report.ModeName(m.pool.Observe)
 		r.PoolLimits = report.LimitsOf(&m.pool.Pool)

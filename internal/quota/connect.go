@@ -79,9 +79,9 @@ func (s *sharedState) connect(user, clientID string, isStatus bool) (*clientReco
 		r.State.addStatusConnections(1)
 		return r, nil
 	}
-	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.connections() > p.MaxConnections {
+	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections() > 0 && p.connections() > p.MaxConnections() {
 		p.rejected++
-		return r, &PoolFullError{p.Name, p.MaxConnections, p.Stored != nil}
+		return r, &PoolFullError{p.Name, p.MaxConnections(), p.Stored != nil}
 	}
 	return r, nil
 }

@@ -146,7 +146,7 @@ func (s *sharedState) setPools(now int64) {
 			p.request = newSharedLimit(s.meters[model.Request], report.ScopePool, config.Name, now)
 		}
 		p.Pool, p.tenant.weight = config, config.Weight
-		p.limits.configure(config.Budget, now)
+		p.limits.configure(config.Rates, now)
 		p.request.configure(config.Request*model.Percent, policy.DefaultBurst, config.Observe, now)
 		s.pools = append(s.pools, p)
 	}

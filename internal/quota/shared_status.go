@@ -53,9 +53,9 @@ func (s *sharedState) budgetStatus(name string, b policy.Budget, produce, fetch 
 
 func (s *sharedState) poolStatus(p *pool, now int64) report.PoolStatus {
 	status := report.PoolStatus{
-		BudgetStatus: s.budgetStatus(p.Name, p.Budget, &p.limits[model.Produce].traffic, &p.limits[model.Fetch].traffic, now),
+		BudgetStatus: s.budgetStatus(p.Name, p.Rates, &p.limits[model.Produce].traffic, &p.limits[model.Fetch].traffic, now),
 		Users:        append([]policy.Pattern{}, p.Users...), ClientIDs: append([]policy.Pattern{}, p.ClientIDs...),
-		Weight: p.Weight, Connections: p.connections(), MaxConnections: p.MaxConnections, RejectedConnections: p.rejected,
+		Weight: p.Weight, Connections: p.connections(), MaxConnections: p.MaxConnections(), RejectedConnections: p.rejected,
 		PoolLimits: report.LimitsOf(&p.Pool), Stored: p.Stored != nil,
 	}
 	if p.Request > 0 {

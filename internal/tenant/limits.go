@@ -20,6 +20,9 @@ type Limits struct {
 // DefaultLimits returns the limits of a tenant that sets no key.
 func DefaultLimits() Limits { return Limits{Weight: 1} }
 
+// MaxConnections returns the limit on connections, or 0.
+func (l *Limits) MaxConnections() int { return int(l.Max[Connections]) }
+
 // LimitKey is a key that a pool and a stored tenant have in common.
 type LimitKey struct {
 	Name     string

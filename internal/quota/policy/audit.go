@@ -26,7 +26,7 @@ func (s settings) set(key string, value any) {
 	}
 }
 
-func (b Budget) settings() settings {
+func budgetSettings(b Budget) settings {
 	s := settings{"mode": ModeEnforce}
 	if b.Observe {
 		s["mode"] = ModeObserve
@@ -45,12 +45,11 @@ func (s settings) setSelector(selector Selector) {
 }
 
 func (p *Pool) settings() settings {
-	s := p.Budget.settings()
+	s := budgetSettings(p.Rates)
 	s.setSelector(p.Selector)
 	s.set("topics", p.Topics)
 	s.set("weight", p.Weight)
 	s.set("request", p.Request)
-	s.set("max_connections", p.MaxConnections)
 	for r := range tenant.NumResources {
 		s.set(r.Key(), p.Max[r])
 	}
@@ -91,7 +90,7 @@ func (p *Policy) parts() (parts [len(partKinds)]map[string]settings) {
 	for i := range parts {
 		parts[i] = map[string]settings{}
 	}
-	parts[brokerParts][""] = p.Broker.settings()
+	parts[brokerParts][""] = budgetSettings(p.Broker)
 	parts[brokerParts][""]["fair_budgets"] = !p.UnfairBudgets
 	parts[exemptParts][""] = settings{}
 	parts[exemptParts][""].setSelector(p.Exempt)
@@ -99,7 +98,7 @@ func (p *Policy) parts() (parts [len(partKinds)]map[string]settings) {
 		parts[poolParts][p.Pools[i].Name] = p.Pools[i].settings()
 	}
 	for _, t := range p.Topics {
-		parts[topicParts][string(t.Name)] = t.settings()
+		parts[topicParts][string(t.Name)] = budgetSettings(t.Budget)
 	}
 	for entity, limits := range p.Quotas {
 		s := settings{}

@@ -139,6 +139,5 @@ func (n node) positive(unit string) float64 {
 	return number(n, func(text string) (float64, error) { return tenant.ParsePositive(text, unit) })
 }
 
-func (n node) count() int64         { return number(n, tenant.ParseCount) }
 func (n node) byteRate() float64    { return number(n, tenant.ParseByteRate) }
 func (n node) burst() time.Duration { return value(n, tenant.ParseBurst, 0) }

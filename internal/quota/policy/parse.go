@@ -109,7 +109,7 @@ func (p *parser) broker(n node) {
 }
 
 func (p *parser) pool(n node) {
-	pool := Pool{Weight: 1}
+	pool := Pool{Limits: tenant.DefaultLimits()}
 	known := fields{
 		"name": func(v node) {
 			if pool.Name, _ = v.text(); len(pool.Name) > MaxName {
@@ -118,19 +118,20 @@ func (p *parser) pool(n node) {
 			v.checkName()
 			p.requireUnique(v, pool.Name)
 		},
-		"weight":          func(v node) { pool.Weight = number(v, tenant.ParseWeight) },
-		"request":         func(v node) { pool.Request = number(v, tenant.ParseRequest) },
-		"burst":           func(v node) { pool.Burst = v.burst() },
-		"max_connections": func(v node) { pool.MaxConnections = int(v.count()) },
 		"topics": func(v node) {
 			v.nonEmptyList(func(item node) { pool.Topics = append(pool.Topics, topicName(item)) })
 		},
-		tenant.Storage.Key(): func(v node) { pool.Max[tenant.Storage] = number(v, tenant.ParseSize) },
 	}
-	for _, r := range []tenant.Resource{tenant.Partitions, tenant.Groups, tenant.TransactionalIDs} {
-		known[r.Key()] = func(v node) { pool.Max[r] = v.count() }
+	for _, key := range tenant.LimitKeys {
+		known[key.Name] = func(v node) {
+			if key.IsNumber {
+				v.checkNumber()
+			}
+			if err := key.Set(&pool.Limits, v.Value); err != nil {
+				v.fail("%v", err)
+			}
+		}
 	}
-	maps.Copy(known, budgetFields(&pool.Budget))
 	if requireSelector(n, &pool.Selector, known) && pool.Name == "" {
 		n.fail("name is required")
 	}

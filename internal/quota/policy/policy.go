@@ -27,14 +27,8 @@ type Policy struct {
 	Doubts []string // values that may not mean what was typed, with their lines; see Warnings
 }
 
-// Budget is a pair of byte rates that several clients share.
-type Budget struct {
-	Produce, Fetch float64 // bytes per second; 0 is no limit
-	Observe        bool    // count the excess instead of throttling
-	// Burst is how long a full bucket lasts at the rate; 0 is DefaultBurst. The broker
-	// total has none.
-	Burst time.Duration
-}
+// Budget is a pair of byte rates that several clients share. That of the broker total has no Burst.
+type Budget = tenant.Rates
 
 // DefaultBurst is the default of the burst key.
 const DefaultBurst = time.Second
@@ -50,12 +44,8 @@ type Pool struct {
 	Name   string
 	Stored *stored.Tenant // nil for a pool of the file
 	Selector
-	Budget
-	Weight         float64
-	MaxConnections int            // 0 is no limit
-	Topics         []Pattern      // owned, whichever client created them
-	Max            tenant.Amounts // limits on what the pool holds; 0 is no limit
-	Request        float64        // request time in percent of one thread; 0 is no limit
+	tenant.Limits
+	Topics []Pattern // owned, whichever client created them
 }
 
 // Topic is one budget for all topics that match Name.

@@ -3,7 +3,6 @@ package policy
 import (
 	"slices"
 
-	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -51,12 +50,7 @@ func (p *Policy) HasPool(name string) bool {
 }
 
 func poolOf(t *stored.Tenant) Pool {
-	pool := Pool{
-		Name: t.Name, Stored: t, Weight: t.Weight, Request: t.Request, Max: t.Max,
-		Budget:         Budget{Produce: t.Produce, Fetch: t.Fetch, Burst: t.Burst, Observe: t.Observe},
-		MaxConnections: int(t.Max[tenant.Connections]),
-	}
-	pool.Max[tenant.Connections] = 0
+	pool := Pool{Name: t.Name, Stored: t, Limits: t.Limits}
 	for _, user := range t.Users {
 		pool.Users = append(pool.Users, Pattern(user))
 	}

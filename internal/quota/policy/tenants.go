@@ -10,7 +10,6 @@ func (p *Policy) Tenants() tenant.Policy {
 	topics := newPatternIndex()
 	for i, pool := range p.Pools {
 		pools[i] = tenant.Pool{Name: pool.Name, Limits: pool.Max, Observe: pool.Observe, Stored: pool.Stored != nil}
-		pools[i].Limits[tenant.Connections] = int64(pool.MaxConnections)
 		if pool.Stored == nil {
 			topics.add(i, pool.Topics)
 		}
