@@ -14,6 +14,8 @@ import (
 type Caller struct {
 	Principal kafka.Principal
 	Addr      netip.Addr // from ClientAddr
+	// Delegated is set for a delegation token, which does not carry the rights of a tenant's admin.
+	Delegated bool
 }
 
 // Authorizer decides whether requests are allowed. Implementations must not block and
@@ -123,7 +125,7 @@ func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource
 		return v == allowed
 	}
 	if t := TenantOf(m, caller.Principal); t != nil {
-		return t.Owns(r.Name) && hasFullAccess(t, caller.Principal.Name, r.Type)
+		return t.Owns(r.Name) && hasFullAccess(t, caller, r.Type)
 	}
 	return s.allowIfNoACL && !endangersTenant(m.Tenants(), op, r) && !m.ACLIndex().hasACL(r) && !file.hasACL(r)
 }
@@ -143,7 +145,7 @@ func (s *Standard) AuthorizeByType(caller Caller, op kafka.Operation, t kafka.Re
 	m := s.metadata()
 	rules := rulesFor(caller, m.ACLIndex(), s.file.Load())
 	own := TenantOf(m, caller.Principal)
-	if own != nil && hasFullAccess(own, caller.Principal.Name, t) && !rules.deniesPrefix(op, t, own.Prefix) {
+	if own != nil && hasFullAccess(own, caller, t) && !rules.deniesPrefix(op, t, own.Prefix) {
 		return true
 	}
 	return rules.allowsAny(op, t)

@@ -20,8 +20,12 @@ func TenantOf(m Metadata, p kafka.Principal) *stored.Tenant {
 }
 
 // hasFullAccess reports whether a member of t needs no ACL for t's resources of a type.
-func hasFullAccess(t *stored.Tenant, user string, typ kafka.ResourceType) bool {
-	return t.Prefix != "" && slices.Contains(ownedTypes, typ) && (!t.ACLOnly || t.IsAdmin(user))
+func hasFullAccess(t *stored.Tenant, caller Caller, typ kafka.ResourceType) bool {
+	user := caller.Principal.Name
+	if caller.Delegated && t.NeedsACLsAsMember(user) {
+		return false
+	}
+	return slices.Contains(ownedTypes, typ) && t.HasFullAccess(user)
 }
 
 // endangersTenant reports whether allow.everyone.if.no.acl.found must not allow op on r. That

@@ -47,7 +47,8 @@ func (b *Broker) followTenants() {
 	}
 	apply(b.metadata.Image())
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
-		if old.Tenants() != next.Tenants() {
+		// A new policy visits the state of all tenants, which an admin must not be able to cause.
+		if !old.Tenants().SameExceptTeamKeys(next.Tenants()) {
 			apply(next)
 		}
 	})

@@ -60,7 +60,7 @@ func (l *aclCommand) noteRightsWithoutACL(ctx context.Context, cluster *client.C
 		if t == nil || t.Prefix == "" || slices.Contains(superUsers, user) {
 			continue
 		}
-		if !t.ACLOnly || t.IsAdmin(user) {
+		if t.HasFullAccess(user) {
 			l.note("note: %s is in tenant %s, and needs no ACL for the names that begin with %q", user, t.Name, t.Prefix)
 		}
 	}

@@ -200,6 +200,10 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 	return t.withTenants(c.Context(), t.kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
 		var changes []tenantadmin.Change
 		for _, next := range wanted {
+			next, err := tenantfile.WithKeptKeys(tenants[next.Name], next)
+			if err != nil {
+				return exit.Wrap(exit.Input, err)
+			}
 			changes = append(changes, tenantadmin.Change{Old: tenants[next.Name], New: next})
 			delete(tenants, next.Name)
 		}

@@ -164,6 +164,8 @@ func tenantUserRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		role := "member"
 		if t.IsAdmin(u.User) {
 			role = "admin"
+		} else if t.Restricts(u.User) {
+			role = "restricted"
 		}
 		rows = append(rows, []string{u.User, role, strconv.Itoa(u.Connections), cmp.Or(strings.Join(connected[u.User], ", "), "-")})
 	}

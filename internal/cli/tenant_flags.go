@@ -37,8 +37,8 @@ func (f *repeatedFlag) Type() string { return "string" }
 
 func addTenantKeyFlags(c *cobra.Command) {
 	for _, key := range stored.Keys {
-		if key.Name == stored.KeyNamespace {
-			c.Flags().Bool(key.Name, false, "hide the prefix from members, who then see a cluster of their own")
+		if key.IsBool {
+			c.Flags().Bool(tenantFlag(key.Name), false, strings.TrimPrefix(key.Doc, "true "))
 			continue
 		}
 		c.Flags().Var(&repeatedFlag{}, tenantFlag(key.Name), key.Doc)

@@ -31,7 +31,7 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 			all = append(all, configOp{Name: config.Name, ConfigOperation: configSet, Value: config.Value})
 		}
 		tenantOps, ops := r.splitTenantOps(all)
-		e := configEdit{resource: r, tenantOps: tenantOps}
+		e := configEdit{resource: r, tenantOps: tenantOps, hasOtherOps: len(ops) > 0}
 		e.next = func(m *metadata.Image) (map[string]string, error) { return r.replace(m, ops) }
 		edits = append(edits, e)
 	}
@@ -67,7 +67,10 @@ type configEdit struct {
 	resource configResource
 	next     func(m *metadata.Image) (map[string]string, error)
 	// tenantOps are the operations on the broker configs kaasd.*, which next does not see.
-	tenantOps []configOp
+	tenantOps   []configOp
+	hasOtherOps bool
+	// byAdmin is set if only self_service allows the edit.
+	byAdmin bool
 	// inMemory, if set, applies the edit instead of next. It is used for log levels,
 	// which are not stored in the metadata.
 	inMemory func() error
@@ -113,8 +116,7 @@ func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
 	return applyInMemory(edits, errs)
 }
 
-// checkConfigEdits rejects duplicate and unauthorized resources. These checks do not
-// depend on the metadata.
+// checkConfigEdits rejects duplicate and unauthorized resources, and sets byAdmin.
 func (c *call) checkConfigEdits(edits []configEdit) []error {
 	times := map[configResource]int{}
 	for _, e := range edits {
@@ -125,6 +127,9 @@ func (c *call) checkConfigEdits(edits []configEdit) []error {
 		switch n := times[e.resource]; {
 		case n > 1:
 			errs[i] = kafka.Errorf(kafka.InvalidRequest, "resource %q appears %d times in the request", e.resource.name, n)
+		case c.isSelfService(e):
+			edits[i].byAdmin = true
+			errs[i] = c.authorizeSelfService(e)
 		case e.inMemory == nil:
 			errs[i] = c.authorizeConfigEdit(e.resource)
 		}
@@ -158,6 +163,9 @@ func applyInMemory(edits []configEdit, errs []error) []error {
 }
 
 func (c *call) planConfigEdit(d *metadata.Draft, e configEdit, planned *tenant.Holding) (configChange, error) {
+	if e.byAdmin {
+		return c.planSelfService(d, e)
+	}
 	r := e.resource
 	next, err := e.next(&d.Image)
 	if err != nil {

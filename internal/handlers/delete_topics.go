@@ -10,7 +10,7 @@ import (
 // DeleteTopics (key 20, KIP-4, KIP-516, KIP-599): v1-6, flexible from v4, topic IDs from
 // v6. The deletion takes effect and wakes waiting fetches before the response is sent.
 // The partitions are charged to controller_mutation_rate. From v5, a client in debt gets
-// THROTTLING_QUOTA_EXCEEDED.
+// THROTTLING_QUOTA_EXCEEDED. A topic that its tenant protects is POLICY_VIOLATION.
 func (h *Handlers) deleteTopics(c *call, req *message.DeleteTopicsRequest) (*message.DeleteTopicsResponse, error) {
 	requested := topicsToDelete(req)
 	if err := checkItemCount(len(requested)); err != nil {
@@ -108,6 +108,10 @@ func (c *call) deleteOne(d *metadata.Draft, requested message.DeleteTopicsTopic)
 	}
 	if !d.Broker.DeleteTopics {
 		return deletion{topic: t, err: c.errDeletionDisabled()}
+	}
+	if d.Tenants().OfName(t.Name).Protects(t.Name) {
+		return deletion{topic: t, err: kafka.Errorf(kafka.PolicyViolation,
+			"topic %q is protected (first take it off its tenant's list, with --protected or --unset protected of kaasd tenant set)", t.Name)}
 	}
 	if err := c.chargeMutation(t.Name, t.Partitions); err != nil {
 		return deletion{topic: t, err: err}

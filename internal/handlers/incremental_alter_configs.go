@@ -29,7 +29,7 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 	for _, requested := range req.Resources {
 		r := configResource{requested.ResourceType, requested.ResourceName}
 		tenantOps, ops := r.splitTenantOps(requested.Configs)
-		e := configEdit{resource: r, tenantOps: tenantOps}
+		e := configEdit{resource: r, tenantOps: tenantOps, hasOtherOps: len(ops) > 0}
 		e.next = func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, ops) }
 		if r.kind == configBrokerLogger {
 			e.inMemory = func() error { return c.alterLoggers(requested, req.ValidateOnly) }

@@ -106,7 +106,9 @@ func (s *session) principal() kafka.Principal {
 }
 
 // caller identifies the client to the authorizer.
-func (s *session) caller() auth.Caller { return auth.Caller{Principal: s.principal(), Addr: s.addr} }
+func (s *session) caller() auth.Caller {
+	return auth.Caller{Principal: s.principal(), Addr: s.addr, Delegated: s.login.Load().delegationTokenID() != ""}
+}
 
 // LoggedIn returns the SASL user of a session, so that the sessions of revoked users can
 // be closed. It reports false for static users and tokens, which need no stored password.

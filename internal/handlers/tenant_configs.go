@@ -105,11 +105,7 @@ func (c *call) checkTenantChange(change stored.Change) error {
 			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
 	}
 	if _, allowsAll := c.h.Authorizer.(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
-		key := stored.KeyAdmins
-		if change.Next.Names != nil {
-			key = stored.KeyNamespace
-		}
-		return stored.Invalid(stored.ConfigName(change.Name, key),
+		return stored.Invalid(stored.ConfigName(change.Name, change.Next.KeyForAuthorizer()),
 			"this needs an authorizer, because without one every client may do everything (set authorizer.class.name on all brokers)")
 	}
 	return nil

@@ -52,7 +52,8 @@ func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
 				run.start(t)
 				// Red can guess the users and topics of the first tenant, and the name of the second.
 				run.commit(team(hidden+"-team", "blue"), team("green", hidden+"-green"), team("red", run.base()))
-				run.configure("kaasd.broker.produce=1GiB")
+				run.setKeys("kaasd.broker.produce=1GiB message.max.bytes=2000000 @red.self_service=true")
+				run.setKeys("@green.self_service=true @green.restricted=* @green.protected=" + hidden)
 				for _, base := range []string{"blue", "ops"} {
 					run.populate(base+".a", base)
 					run.populate(base+"."+hidden, base)
@@ -69,7 +70,7 @@ func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
 			})
 		})
 	}
-	for _, kind := range strings.Fields("acl scram quota token topic records group group-config txn") {
+	for _, kind := range strings.Fields("acl scram quota token topic records group group-config txn restricted protected") {
 		if !changed[kind] && !t.Failed() {
 			t.Errorf("no request changed the tenant's own %s state, so the test does not cover it", kind)
 		}
@@ -83,13 +84,6 @@ func (r *isolationRun) start(t *testing.T) {
 			return stored.Status{}
 		}
 		return stored.Status{Mode: hidden}
-	}
-}
-
-// configure has the operator change broker configs.
-func (r *isolationRun) configure(ops string) {
-	if got := alterBroker(r.sessionOf("admin"), "", ops); !strings.HasPrefix(got, "0 ") {
-		r.t.Fatalf("%s: %s", ops, got)
 	}
 }
 
@@ -158,9 +152,11 @@ func (r *isolationRun) createRedAgain() {
 		}
 	}
 	r.commit(changes...)
-	r.configure("-@red.users -@red.admins -@red.prefix")
+	r.setKeys("-@red.protected -@red.restricted -@red.self_service")
+	r.setKeys("-@red.users -@red.admins -@red.prefix")
 	r.generation++
-	r.configure(fmt.Sprintf("@red.users=%[1]s,%[1]s.* @red.admins=%[1]s @red.prefix=%[1]s.", r.base()))
+	r.setKeys(fmt.Sprintf("@red.users=%[1]s,%[1]s.* @red.admins=%[1]s @red.prefix=%[1]s.", r.base()))
+	r.setKeys(fmt.Sprint("@red.self_service=", r.generation%2 == 0))
 	r.populate(old+"."+hidden, "ops")
 }
 
@@ -184,7 +180,10 @@ func (r *isolationRun) state(red *stored.Tenant) (inside, outside map[string]str
 	m, operator := r.Metadata.Image(), r.sessionOf("admin")
 	add(false, "brokers", "", []any{m.BrokerOverrides(""), m.BrokerOverrides("1"), m.Tenants().Total()})
 	for _, t := range m.Tenants().All() {
-		add(false, "tenant", t.Name, t.Configs)
+		for key, value := range t.Configs {
+			isTeamKey := key == stored.KeyRestricted || key == stored.KeyProtected
+			add(t.Name == red.Name && red.SelfService && isTeamKey, key, t.Name, value)
+		}
 	}
 	for _, a := range m.ACLs() {
 		add(a.Permission == kafka.PermissionAllow && red.Owns(a.Name) && a.Type <= kafka.ResourceTransactionalID, "acl", a, "")
@@ -271,7 +270,7 @@ func (r *isolationRun) name() string {
 
 // randomRequest returns a plausible request or, as often, one of any API with random fields.
 func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
-	switch r.rand.IntN(20) {
+	switch r.rand.IntN(22) {
 	case 0:
 		a := rule("User:"+r.name(), choose(r.rand, kafka.OpAll, kafka.OpRead), kafka.ResourceType(2+r.rand.IntN(6)), r.name())
 		a.ResourcePatternType, a.PermissionType = choose[int8](r.rand, 3, 4), choose[int8](r.rand, 2, 3, 3)
@@ -304,6 +303,8 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 		return kafka.KeyInitProducerID, 4, initOf(r.name())
 	case 8, 9:
 		return r.randomConfigRequest()
+	case 10:
+		return r.randomTeamKeyRequest()
 	}
 	route := choose(r.rand, r.routes.inOrder...)
 	req := route.NewRequest()
@@ -316,8 +317,9 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 // randomConfigRequest reads or changes the configs of a tenant, a topic or a group.
 func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message) {
 	kind, name := int8(configBroker), choose(r.rand, "", "", "1")
-	key := stored.ConfigName(choose(r.rand, "red", "green", "new"), choose(r.rand, "users", "admins", "prefix", "produce", "status"))
-	value := choose(r.rand, r.name(), "1MiB")
+	key := stored.ConfigName(choose(r.rand, "red", "green", "new"), choose(r.rand, "users", "admins", "prefix", "produce", "status",
+		"restricted", "protected", "self_service"))
+	value := choose(r.rand, r.name(), "1MiB", "true")
 	switch r.rand.IntN(6) {
 	case 0:
 		kind, name, key, value = configTopic, r.name(), "retention.ms", "86400000"
@@ -337,6 +339,15 @@ func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message
 	keys := choose(r.rand, nil, []string{key}, []string{key, stored.ConfigName("red", stored.KeyStatus)})
 	resource := message.DescribeConfigsResource{ResourceType: kind, ResourceName: name, ConfigurationKeys: keys}
 	return kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{resource}, IncludeSynonyms: true}
+}
+
+// randomTeamKeyRequest changes a key of self_service, often together with another config.
+func (r *isolationRun) randomTeamKeyRequest() (kafka.APIKey, int16, codec.Message) {
+	own := choose(r.rand, "@red.restricted", "@red.protected") + choose(r.rand, "=", "+=", "-=") + r.name()
+	other := choose(r.rand, "", "", "", "-@green.protected", "@green.restricted=x", "@red.self_service=true", "@red.users+=blue",
+		"@red.prefix=h", "-message.max.bytes")
+	resource := configOps(configBroker, "", strings.Fields(expandKey(own+" "+other))...)
+	return kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{resource}}
 }
 
 func (r *isolationRun) topicID() kafka.TopicID {

@@ -70,6 +70,9 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 	var changes []Change
 	usersMayLeave := false
 	for _, c := range e.Changes {
+		if err := m.checkProtectedKept(c); err != nil {
+			return nil, err
+		}
 		if err := m.checkPrefixKept(c); err != nil {
 			return nil, err
 		}
@@ -91,6 +94,25 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 		changes = append(changes, BrokerTotalSet{Configs: e.Next.Total().Configs})
 	}
 	return changes, nil
+}
+
+// checkProtectedKept rejects a change that would end the protection of a topic as a side effect.
+// The error names no topic, because the caller need not be allowed to describe it.
+func (m *Image) checkProtectedKept(c stored.Change) error {
+	if c.Old == nil || len(c.Old.Protected) == 0 {
+		return nil
+	}
+	if c.Next != nil && c.Next.Prefix == c.Old.Prefix {
+		return nil
+	}
+	for _, topic := range m.Topics() {
+		if c.Old.Protects(topic.Name) {
+			return stored.Invalid(stored.ConfigName(c.Name, stored.KeyProtected),
+				"a tenant with a protected topic can neither be deleted nor change its prefix "+
+					"(first run kaasd tenant set %s --unset protected)", c.Name)
+		}
+	}
+	return nil
 }
 
 // checkUsersKept rejects an edit that takes a user who can still log in out of its tenant. The

@@ -57,16 +57,20 @@ func (k Key) checkChange(t *Tenant, old string) error {
 	if !k.IsList {
 		return k.check(t, value)
 	}
-	oldItems := splitStored(old)
-	for _, item := range splitStored(value) {
-		if slices.Contains(oldItems, item) {
-			continue
-		}
+	items := splitStored(value)
+	if k.ByAdmin && len(items) > maxTeamItems {
+		return fmt.Errorf("the list has %d items; the maximum is %d (use a pattern that ends in *)", len(items), maxTeamItems)
+	}
+	for _, item := range addedItems(splitStored(old), items) {
 		if err := k.check(t, item); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func addedItems(old, next []string) []string {
+	return slices.DeleteFunc(slices.Clone(next), func(item string) bool { return slices.Contains(old, item) })
 }
 
 // subjectPart matches the parts of a certificate's subject that follow its common name.

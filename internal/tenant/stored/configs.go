@@ -119,6 +119,9 @@ func (s *Set) Edit(values map[string]*string) (Edit, error) {
 		if err := e.Next.Check(c.Next); err != nil {
 			return Edit{}, err
 		}
+		if err := s.checkTeamKeys(c); err != nil {
+			return Edit{}, err
+		}
 		if err := s.checkSuperUsers(c); err != nil {
 			return Edit{}, err
 		}

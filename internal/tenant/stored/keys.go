@@ -29,6 +29,11 @@ const (
 	KeyPrefix    = "prefix"
 	KeyAccess    = "access"
 	KeyNamespace = "namespace"
+
+	KeyRestricted  = "restricted"
+	KeyProtected   = "protected"
+	KeySelfService = "self_service"
+
 	// KeyStatus is read-only, and not among Keys. Its value is a Status.
 	KeyStatus = "status"
 )
@@ -50,6 +55,8 @@ type Key struct {
 	Format int
 	// KeptIfOmitted is set if a tenant file without the key leaves its value as it is.
 	KeptIfOmitted bool
+	// ByAdmin is set for the lists that a tenant's admins may change with self_service.
+	ByAdmin bool
 
 	// read sets the key's field from a normalized value. It must accept whatever any release
 	// has stored. Load ignores a tenant.RangeError.
@@ -79,6 +86,20 @@ var Keys = append([]Key{
 	{
 		Name: KeyNamespace, Format: 3, IsBool: true, read: readNamespace,
 		Doc: "true hides the prefix from members, who then see a cluster of their own",
+	},
+	{
+		Name: KeyRestricted, Format: 4, IsList: true, KeptIfOmitted: true, ByAdmin: true,
+		read: readRestricted, check: checkRestricted,
+		Doc: "members who have only what ACLs give them: user names, and prefixes that end in *",
+	},
+	{
+		Name: KeyProtected, Format: 4, IsList: true, KeptIfOmitted: true, ByAdmin: true,
+		read: readProtected, check: checkProtected,
+		Doc: "topics that cannot be deleted: names without the tenant's prefix, which may end in *",
+	},
+	{
+		Name: KeySelfService, Format: 4, IsBool: true, KeptIfOmitted: true, read: readSelfService,
+		Doc: "true lets the tenant's admins change restricted and protected",
 	},
 }, limitKeys()...)
 

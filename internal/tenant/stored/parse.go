@@ -130,6 +130,9 @@ func (t *Tenant) readKey(key Key, value string, isNew bool) error {
 	case key.IsList:
 		value = strings.Join(SplitList(value), ",")
 		if value == "" { // the same as no list
+			if key.KeptIfOmitted {
+				t.emptied = append(t.emptied, key.Name)
+			}
 			return nil
 		}
 	case key.IsBool:
@@ -137,6 +140,9 @@ func (t *Tenant) readKey(key Key, value string, isNew bool) error {
 		if value != "true" && value != "false" {
 			return errors.New("expected true or false")
 		}
+	}
+	if key.ByAdmin && t.Prefix == "" {
+		return errors.New("this needs a tenant with a prefix (set prefix)")
 	}
 	t.Configs[key.Name] = value
 	err := key.read(t, value)

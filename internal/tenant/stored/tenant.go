@@ -16,10 +16,17 @@ type Tenant struct {
 	Prefix  string               // empty if the tenant owns no names
 	ACLOnly bool                 // access=acl
 	Names   *namespace.Namespace // nil unless namespace=true
+
+	Restricted  []string // like Users; see HasFullAccess
+	Protected   []string // topics without Prefix, which may end in "*"; see Protects
+	SelfService bool
+
 	tenant.Limits
 	Configs map[string]string // normalized values, by the names in Keys
 
-	patterns []pattern // Users without those that another covers
+	patterns              []pattern // Users without those that another covers
+	restricted, protected index
+	emptied               []string // the KeptIfOmitted lists that were given without an item
 }
 
 // Total is the stored part of the broker total. Its keys replace those of the policy file.
@@ -45,7 +52,20 @@ func (t *Tenant) Owns(name string) bool {
 }
 
 // NeedsAuthorizer reports whether the tenant's keys mean nothing without an authorizer.
-func (t *Tenant) NeedsAuthorizer() bool { return len(t.Admins) > 0 || t.Names != nil }
+func (t *Tenant) NeedsAuthorizer() bool { return t.KeyForAuthorizer() != "" }
+
+// KeyForAuthorizer returns a key that means nothing without an authorizer, or "".
+func (t *Tenant) KeyForAuthorizer() string {
+	switch {
+	case t.Names != nil:
+		return KeyNamespace
+	case len(t.Restricted) > 0:
+		return KeyRestricted
+	case len(t.Admins) > 0:
+		return KeyAdmins
+	}
+	return ""
+}
 
 // ChangedAccess returns a key that grants different access in two versions of a tenant, or
 // "" if there is none. Either version may be nil.
@@ -63,6 +83,13 @@ func ChangedAccess(old, next *Tenant) string {
 		return KeyAccess
 	case old.Names.Prefix() != next.Names.Prefix():
 		return KeyNamespace
+	case old.SelfService != next.SelfService:
+		return KeySelfService
+	}
+	for _, key := range Keys {
+		if key.ByAdmin && old.Configs[key.Name] != next.Configs[key.Name] {
+			return key.Name
+		}
 	}
 	return ""
 }
