@@ -16,7 +16,7 @@ var layers = [][]string{
 	{"kv", "object", "tenant", "configunit", "clientfile"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
-	{"partition", "delegation"},
+	{"partition", "delegation", "tenantplan"},
 	{"group", "txn"},
 	{"handlers", "admin", "kube", "provision"},
 	{"config"},

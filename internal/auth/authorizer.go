@@ -127,7 +127,7 @@ func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource
 	if t := TenantOf(m, caller.Principal); t != nil {
 		return t.Owns(r.Name) && hasFullAccess(t, caller, r.Type)
 	}
-	return s.allowIfNoACL && !endangersTenant(m.Tenants(), op, r) && !m.ACLIndex().hasACL(r) && !file.hasACL(r)
+	return s.allowIfNoACL && !endangersTenant(m.Tenants(), op, r) && !m.ACLIndex().Covers(r) && !file.Covers(r)
 }
 
 // Denies reports whether a DENY rule of m or of the credentials file covers op on r.

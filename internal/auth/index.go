@@ -149,8 +149,8 @@ func (x *Index) rulesOf(p kafka.Principal) rules {
 	return nil
 }
 
-// hasACL reports whether an ACL of any principal applies to r.
-func (x *Index) hasACL(r kafka.Resource) (found bool) {
+// Covers reports whether an ACL of any principal applies to r.
+func (x *Index) Covers(r kafka.Resource) (found bool) {
 	visitMatches(x.orEmpty().all, r, func(*rule) bool {
 		found = true
 		return false

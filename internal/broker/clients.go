@@ -3,10 +3,12 @@ package broker
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
+	"kaasd/internal/server"
 )
 
 // connections lists the open Kafka connections.
@@ -53,4 +55,11 @@ func (b *Broker) users() []admin.User {
 		}
 	}
 	return slices.Collect(maps.Values(users))
+}
+
+// sessions yields the open sessions. There are none before the server exists.
+func (b *Broker) sessions(yield func(server.Session, time.Time) bool) {
+	if b.server != nil {
+		b.server.Sessions(yield)
+	}
 }

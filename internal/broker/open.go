@@ -117,7 +117,8 @@ func (b *Broker) openHandlers() error {
 		Partitions: b.partitions, ProducerIDs: b.producerIDs, Transactions: b.transactions, DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Tenants: b.tenants, Authorizer: authorizer,
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
-		IsFilePool:    b.isFilePool,
+		FilePolicy:    b.filePolicy,
+		Sessions:      b.sessions,
 		TenantStatus:  b.tenantStatus,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)

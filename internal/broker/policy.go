@@ -74,12 +74,12 @@ func (b *Broker) changePolicy(change func(*policySources)) {
 	s.replaced = replaced
 }
 
-// isFilePool reports whether the policy file has a pool with a name.
-func (b *Broker) isFilePool(name string) bool {
+// filePolicy returns the content of the policy file.
+func (b *Broker) filePolicy() *policy.Policy {
 	s := &b.policySources
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.file.HasPool(name)
+	return new(s.file)
 }
 
 // checkAuthorizer returns an error if a stored tenant needs the authorizer that this broker lacks.

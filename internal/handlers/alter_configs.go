@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // AlterConfigs (key 33, KIP-133): v0-2, flexible from v2. It replaces all dynamic
@@ -96,6 +97,10 @@ func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
 	changes, results := make([]configChange, len(inMetadata)), make([]error, len(inMetadata))
 	planned := c.h.Tenants.Open(c.owner())
 	defer planned.Close()
+	var connections []tenantplan.Connection
+	if !validateOnly && slices.ContainsFunc(inMetadata, func(i int) bool { return len(edits[i].tenantOps) > 0 }) {
+		connections = c.h.connections()
+	}
 	c.updateEach(results, validateOnly, func(d *metadata.Draft, i int) (err error) {
 		if i == 0 { // a conflict with another broker starts the plan again
 			planned.Set(tenant.GroupConfigs, 0)
@@ -109,6 +114,7 @@ func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
 			continue
 		}
 		c.auditTenants(a.tenants)
+		c.auditEffects(a.tenants, connections)
 		if a.tenants.IsEmpty() || !maps.Equal(a.old, a.new) {
 			c.h.log.Info("configs changed", append(c.logFields(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
 		}

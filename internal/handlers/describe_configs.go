@@ -6,13 +6,14 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenantplan"
 )
 
 // DescribeConfigs (key 32, KIP-133, KIP-226, KIP-569): v1-4, flexible from v4.
 //
 // Differs from Kafka: client metrics have no configs, and root is the only
 // logger. Brokers have the configs kaasd.*, of which a member reads those of its tenant.
-// Topics have kaasd.owner.
+// Topics have kaasd.owner. A request for one broker can ask for kaasd.plan.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
 	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
 		return configResource{requested.ResourceType, requested.ResourceName}
@@ -25,7 +26,11 @@ func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest)
 	}
 	resp := &message.DescribeConfigsResponse{Results: []message.DescribeConfigsResponseResult{}}
 	for _, requested := range resources {
-		entries, err := c.configsOf(configResource{requested.ResourceType, requested.ResourceName}, requested.ConfigurationKeys)
+		describe := c.configsOf
+		if len(resources) == 1 && requested.ResourceType == configBroker && slices.Contains(requested.ConfigurationKeys, tenantplan.Config) {
+			describe = c.planEntries
+		}
+		entries, err := describe(configResource{requested.ResourceType, requested.ResourceName}, requested.ConfigurationKeys)
 		message := errorMessage(err)
 		if err == nil {
 			message = new(string)

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // This file describes the broker configs kaasd.*.
@@ -82,8 +83,26 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 			entries = append(entries, metadata.Entry{Value: v, Property: &statusProperty})
 		}
 	}
+	if len(keys) == 1 {
+		entries = append(entries, c.declaredUserEntries(keys[0])...)
+	}
 	return entries
 }
+
+// declaredUserEntries returns the config stored.KeyDeclared, if key names it.
+func (c *call) declaredUserEntries(key string) []metadata.Entry {
+	tenants := c.image.Tenants()
+	name, last, _ := stored.SplitConfigName(key)
+	t := tenants.Get(name)
+	if t == nil || last != stored.KeyDeclared {
+		return nil
+	}
+	members := slices.DeleteFunc(c.h.declaredUsers(), func(user string) bool { return tenants.OfUser(user) != t })
+	text := tenantplan.ListOf(members...).Visible(c.userFilter()).Encode()
+	return []metadata.Entry{{Value: metadata.Value{Name: key, Text: text, Source: metadata.FromDefault}, Property: &declaredProperty}}
+}
+
+var declaredProperty = metadata.Property{Type: metadata.String, Doc: "the members in the credentials file and the settings, as JSON"}
 
 var statusProperty = metadata.Property{Type: metadata.String, Doc: "the tenant's use of this broker against its limits, as JSON"}
 

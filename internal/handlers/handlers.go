@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,6 +19,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
@@ -104,8 +106,10 @@ type Dependencies struct {
 	DiskSpace func() (total, free int64, err error)
 	// LogLevel is the broker's log level, or nil if it is fixed.
 	LogLevel *zap.AtomicLevel
-	// IsFilePool reports whether the quota policy file has a pool with a name. It may be nil.
-	IsFilePool func(name string) bool
+	// FilePolicy returns the content of the quota policy file. It may be nil.
+	FilePolicy func() *policy.Policy
+	// Sessions is server.Server.Sessions. It may be nil.
+	Sessions iter.Seq2[server.Session, time.Time]
 	// TenantStatus returns the status of a stored tenant on this broker. It may be nil.
 	TenantStatus func(name string) stored.Status
 	// CloseSessions closes the connections whose sessions match.
@@ -134,6 +138,8 @@ type Handlers struct {
 	routes         routes
 	// crash exits the process after a fatal panic. Tests replace it.
 	crash func(cause any)
+
+	operatorPlanSlot, adminPlanSlot *semaphore.Weighted // see awaitPlanSlot
 }
 
 var _ server.Handler = (*Handlers)(nil)
@@ -147,6 +153,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.recompression = record.NewBudget(int(o.DecompressionBytes))
 	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
+	h.operatorPlanSlot, h.adminPlanSlot = semaphore.NewWeighted(1), semaphore.NewWeighted(1)
 	h.Metadata.Subscribe(h.closeRevokedSessions)
 	h.Metadata.Subscribe(h.closeMovedSessions)
 	h.Metadata.Subscribe(h.deletions.record)

@@ -100,7 +100,7 @@ func (c *call) checkTenantChange(change stored.Change) error {
 	if change.Next == nil {
 		return nil
 	}
-	if change.Old == nil && c.h.IsFilePool != nil && c.h.IsFilePool(change.Name) {
+	if change.Old == nil && c.h.FilePolicy != nil && c.h.FilePolicy().HasPool(change.Name) {
 		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyUsers),
 			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
 	}

@@ -142,14 +142,14 @@ func (m *Image) checkUsersKept(e stored.Edit, now int64) error {
 	return nil
 }
 
-// checkPrefixKept rejects a change that gives up names with ACLs. They would apply to the next
-// owner of those names.
+// checkPrefixKept rejects a change that gives up names with ALLOW rules. They would apply to the
+// next owner of those names. DENY rules stay, because they guard the data that stays.
 func (m *Image) checkPrefixKept(c stored.Change) error {
 	if c.Old == nil || c.Old.Prefix == "" || c.Next.Owns(c.Old.Prefix) {
 		return nil
 	}
 	for a := range m.acls.Within(c.Old.Prefix) {
-		if !c.Next.Owns(a.Name) {
+		if a.Permission == kafka.PermissionAllow && !c.Next.Owns(a.Name) {
 			return stored.Invalid(stored.ConfigName(c.Name, stored.KeyPrefix),
 				"the tenant would give up %q, which still has ACLs such as %s (delete them first, as kaasd tenant delete does)", c.Old.Prefix, a)
 		}

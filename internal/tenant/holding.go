@@ -38,8 +38,7 @@ func (l *Ledger) TenantOf(topic string, owner Owner) Name {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	name, _ := l.policy.resolve(topic, topic != "", owner)
-	return name
+	return l.policy.TenantOf(topic, owner)
 }
 
 func (l *Ledger) open(name string, isTopic bool, owner Owner) *Holding {

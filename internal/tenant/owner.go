@@ -97,6 +97,12 @@ func (p *Pool) applies(r Resource) bool {
 	return r != Connections || p.Observe
 }
 
+// TenantOf returns the tenant of a topic, or of a client if topic is empty.
+func (p *Policy) TenantOf(topic string, owner Owner) Name {
+	name, _ := p.resolve(topic, topic != "", owner)
+	return name
+}
+
 // resolve returns the tenant of a piece of state, and whether no tenant's rule applies to it.
 func (p *Policy) resolve(stateName string, isTopic bool, owner Owner) (name Name, unlimited bool) {
 	if p.OwnerOf != nil && stateName != "" {

@@ -36,6 +36,8 @@ const (
 
 	// KeyStatus is read-only, and not among Keys. Its value is a Status.
 	KeyStatus = "status"
+	// KeyDeclared is read-only too. It lists the members in the credentials file and the settings.
+	KeyDeclared = "declared_users"
 )
 
 // The values of KeyAccess.

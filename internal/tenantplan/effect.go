@@ -1,0 +1,231 @@
+package tenantplan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"kaasd/internal/kafka"
+)
+
+// Kind says what happens in an Effect.
+type Kind string
+
+// The kinds of effect.
+const (
+	Redirect   Kind = "redirect"   // for Users, the local Names have the prefix To instead of From
+	Takeover   Kind = "takeover"   // Names come to belong to Tenant
+	Gain       Kind = "gain"       // Users gain Operations on Names
+	Keep       Kind = "keep"       // Users leave Tenant, and keep Operations on its Names, or the ACLs in Names
+	LimitEnd   Kind = "limit"      // Names leave the pool or tenant From, with its Limits
+	Loss       Kind = "loss"       // Users lose Operations on Names
+	Release    Kind = "release"    // Names remain, but no longer belong to Tenant
+	Charge     Kind = "charge"     // Names are outside the prefix of Tenant, but count against it
+	Incomplete Kind = "incomplete" // not all rights were compared, or not all effects are listed
+)
+
+// kinds is the order in which to show them.
+var kinds = []Kind{Redirect, Takeover, Gain, Keep, LimitEnd, Loss, Release, Charge, Incomplete}
+
+// What the Names of an Effect name.
+const (
+	OfTopic           = "topic"
+	OfGroup           = "group"
+	OfTransactionalID = "transactional-id"
+	OfCluster         = "cluster"
+	OfTenant          = "tenant"
+	OfUser            = "user"
+	OfUnlisted        = "unlisted-user" // a name or pattern that a certificate or an OAuth token may have
+	OfCredential      = "credential"
+	OfToken           = "delegation-token"
+	OfGroupConfig     = "group-config"
+	OfQuota           = "quota"
+	OfACL             = "acl"
+)
+
+// The flags that allow an effect.
+const (
+	FlagAdopt    = "--adopt"
+	FlagRedirect = "--redirect"
+)
+
+// AnyUser stands for the users outside all tenants that the broker does not know.
+const AnyUser = kafka.Wildcard
+
+// Effect is one consequence of a change. It holds for each of its Users with each of its Names.
+type Effect struct {
+	Kind       Kind   `json:"kind"`
+	Tenant     string `json:"tenant,omitempty"` // empty if several changes may be the cause
+	Users      List   `json:"users,omitzero"`
+	Connected  List   `json:"connected,omitzero"`   // the Users of a Redirect who can write now
+	Via        string `json:"via,omitempty"`        // the address or kind of login that it is limited to
+	Operations string `json:"operations,omitempty"` // separated by commas, or "all"
+	Of         string `json:"of,omitempty"`
+	Names      List   `json:"names,omitzero"`
+	From       string `json:"from,omitempty"`
+	To         string `json:"to,omitempty"`
+	Limits     string `json:"limits,omitempty"`
+	// Flag is set if a command stops without that flag.
+	Flag string `json:"flag,omitempty"`
+	// Declared is set if Names come from a file, the settings or an identity provider.
+	Declared bool `json:"declared,omitempty"`
+}
+
+// IsAboutData reports whether Names are topics, groups or transactional IDs.
+func (e Effect) IsAboutData() bool {
+	return e.Of == OfTopic || e.Of == OfGroup || e.Of == OfTransactionalID
+}
+
+// String returns the effect as a sentence, which summarizes long lists.
+func (e Effect) String() string {
+	users := strings.TrimSpace(e.Users.describe(OfUser) + " " + e.Via)
+	names := e.Names.describe(e.Of)
+	rights := strings.ReplaceAll(e.Operations, ",", ", ") + " rights on " + names
+	switch e.Kind {
+	case Redirect:
+		return e.describeRedirect(users)
+	case Takeover:
+		return fmt.Sprintf("tenant %s would take over %s", e.Tenant, names)
+	case Gain:
+		return fmt.Sprintf("%s would gain %s", users, rights)
+	case Loss:
+		return fmt.Sprintf("%s would lose %s", users, rights)
+	case Keep:
+		if e.Of == OfACL {
+			rights = names
+		}
+		return fmt.Sprintf("%s would leave tenant %s, but keep %s", users, e.Tenant, rights)
+	case LimitEnd:
+		text := fmt.Sprintf("%s would leave %s", names, cmp.Or(e.From, "a pool"))
+		if e.Limits != "" {
+			text += ", whose limits would no longer apply: " + e.Limits
+		}
+		return text
+	case Charge:
+		return fmt.Sprintf("outside its prefix, tenant %s would be charged for what its members created: %s", e.Tenant, names)
+	case Release:
+		if e.Of == OfUnlisted {
+			return fmt.Sprintf("any certificate or OAuth token for %s would stay valid outside tenant %s",
+				e.Names.describe(OfUser), e.Tenant)
+		}
+		return fmt.Sprintf("these remain, but would no longer belong to tenant %s: %s", e.Tenant, names)
+	}
+	return "the change may have further effects, which are too many to list (change less at once to see them)"
+}
+
+func (e Effect) describeRedirect(users string) string {
+	text := fmt.Sprintf("for %s, the name of %s would change its meaning", users, e.Names.describe(e.Of))
+	if len(e.Names.Names) > 0 {
+		first := e.Names.Names[0]
+		text += fmt.Sprintf(": %s instead of %s", printable(e.To+first), printable(e.From+first))
+	}
+	if len(e.Names.Names)+e.Names.More > 1 {
+		text += ", and so on"
+	}
+	if !e.Connected.IsZero() {
+		text += "; connected and able to write: " + e.Connected.describe(OfUser)
+	}
+	return text
+}
+
+// List is a sorted list of names that may be incomplete. Lists share their Names.
+type List struct {
+	Names  []string `json:"names,omitempty"`
+	More   int      `json:"more,omitempty"`   // at least so many did not fit
+	Hidden bool     `json:"hidden,omitempty"` // there are others, which the caller may not describe
+}
+
+// ListOf returns a list of the distinct names.
+func ListOf(names ...string) List {
+	return List{Names: slices.Compact(slices.Sorted(slices.Values(names)))}
+}
+
+// IsZero reports whether the list stands for no name.
+func (l List) IsZero() bool { return len(l.Names) == 0 && l.More == 0 && !l.Hidden }
+
+// Visible returns the list with only the names that show accepts, as show spells them.
+func (l List) Visible(show func(name string) (string, bool)) List {
+	all := l.Names
+	l.Names = nil
+	for _, name := range all {
+		if shown, ok := show(name); ok {
+			l.Names = append(l.Names, shown)
+		} else {
+			l.Hidden = true
+		}
+	}
+	return l
+}
+
+func (l List) first(n int) List {
+	if len(l.Names) > n {
+		l.More += len(l.Names) - n
+		l.Names = l.Names[:n]
+	}
+	return l
+}
+
+func (l List) equal(other List) bool {
+	return slices.Equal(l.Names, other.Names) && l.More == other.More && l.Hidden == other.Hidden
+}
+
+func (l List) union(other List) List {
+	sum := ListOf(slices.Concat(l.Names, other.Names)...)
+	sum.More = max(0, max(len(l.Names)+l.More, len(other.Names)+other.More)-len(sum.Names))
+	sum.Hidden = l.Hidden || other.Hidden
+	return sum
+}
+
+// describe returns a phrase such as "topic a, b and 7 more".
+func (l List) describe(noun string) string {
+	const hidden = " that this login may not describe"
+	switch {
+	case noun == OfCluster:
+		return "the cluster"
+	case len(l.Names) == 0:
+		return noun + "s" + hidden
+	case noun == OfACL || noun == OfQuota: // these names are phrases
+		l = l.first(3)
+	default:
+		l = l.first(5)
+	}
+	var names, parts []string
+	for _, name := range l.Names {
+		if noun != OfUser || name != AnyUser {
+			names = append(names, printable(name))
+		}
+	}
+	if len(names) > 0 {
+		parts = append(parts, noun+" "+strings.Join(names, ", "))
+	}
+	if l.More > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", l.More))
+	}
+	if len(names) < len(l.Names) {
+		parts = append(parts, "any new user outside a tenant")
+	}
+	if l.Hidden {
+		parts = append(parts, "others"+hidden)
+	}
+	return strings.Join(parts, " and ")
+}
+
+// printable keeps a name that a client chose from posing as a line of output.
+func printable(name string) string {
+	name = shorten(name)
+	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(name)
+	}
+	return name
+}
+
+// shorten bounds a name, but leaves that of any topic whole.
+func shorten(name string) string {
+	if len(name) > 2*kafka.MaxTopicName {
+		return kafka.TruncateName(name)
+	}
+	return name
+}

@@ -1,0 +1,236 @@
+package tenantplan
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/kafka"
+)
+
+// maxSteps bounds the time and memory of a plan. A step compares one caller's rights on one resource.
+const maxSteps = 500_000
+
+// ViaToken is the Via of an effect on delegation tokens only.
+const ViaToken = "with a delegation token"
+
+// comparison finds the differences of each class of callers once.
+type comparison struct {
+	*planner
+	anyUserAddrs []netip.Addr
+	byClass      map[[2]class][]*Effect
+}
+
+func (p *planner) compareRights(users []*user) {
+	c := comparison{planner: p, anyUserAddrs: p.addresses(AnyUser), byClass: map[[2]class][]*Effect{}}
+	for _, u := range users {
+		c.compareConnections(u)
+	}
+	// The members of the changed tenants go first, in case the budget runs out.
+	for _, members := range []bool{true, false} {
+		for _, u := range users {
+			if isMember := p.Old.OfUser(u.name) != p.Next.OfUser(u.name); isMember == members {
+				c.compareUser(u)
+			}
+		}
+	}
+	if p.budget < 0 {
+		p.effect(Effect{Kind: Incomplete})
+	}
+}
+
+func (p *planner) addresses(user string) []netip.Addr {
+	if p.before.authorizer == nil {
+		return nil
+	}
+	return p.before.authorizer.Addresses(kafka.User(user))
+}
+
+// compareConnections finds the running producers that a change would divert, whatever the budget.
+func (c *comparison) compareConnections(u *user) {
+	for _, caller := range u.connections {
+		if c.before.viewOf(caller).names.Prefix() == c.after.viewOf(caller).names.Prefix() {
+			return
+		}
+		if len(c.anyUserAddrs)+len(c.addresses(u.name)) == 0 {
+			caller.Addr = netip.Addr{} // so that all connections are of one class
+		}
+		for _, e := range c.record(u, caller) {
+			if e.Kind == Redirect && e.Of == OfTopic && e.Operations != word(kafka.OpRead) {
+				e.Flag = FlagRedirect
+				e.Connected.add(u.name)
+			}
+		}
+	}
+}
+
+// compareUser tries a user with each address and kind of login that can make a difference.
+func (c *comparison) compareUser(u *user) {
+	if c.budget < 0 {
+		return
+	}
+	c.compareMembership(u)
+	for _, addr := range slices.Concat([]netip.Addr{{}}, c.anyUserAddrs, c.addresses(u.name)) {
+		if c.budget < 0 {
+			return
+		}
+		caller := auth.Caller{Principal: kafka.User(u.name), Addr: addr}
+		c.record(u, caller)
+		if u.hasToken {
+			caller.Delegated = true
+			c.record(u, caller)
+		}
+	}
+}
+
+// record adds a user to the effects on one of its callers, and returns them. An effect that the
+// user has only with that address or with a token says so.
+func (c *comparison) record(u *user, caller auth.Caller) (effects []*Effect) {
+	c.budget--
+	for _, e := range c.differences(caller) {
+		holdsFor := func(addr netip.Addr, delegated bool) bool {
+			return slices.Contains(c.differences(auth.Caller{Principal: caller.Principal, Addr: addr, Delegated: delegated}), e)
+		}
+		switch {
+		case holdsFor(netip.Addr{}, false):
+		case holdsFor(netip.Addr{}, caller.Delegated):
+			e = c.limited(*e, ViaToken)
+		case holdsFor(caller.Addr, false):
+			e = c.limited(*e, "from "+caller.Addr.String())
+		default:
+			e = c.limited(*e, "from "+caller.Addr.String()+" "+ViaToken)
+		}
+		e.Users.add(u.name)
+		effects = append(effects, e)
+	}
+	return effects
+}
+
+// limited returns the plan's effect that is like e, but holds only via something.
+func (p *planner) limited(e Effect, via string) *Effect {
+	p.budget -= len(e.Names.Names)
+	e.Users, e.Connected = List{}, List{}
+	e.Flag = ""
+	e.Via = via
+	return p.effect(e)
+}
+
+// differences returns the plan's effects that hold for a caller. It does not add the user to them.
+func (c *comparison) differences(caller auth.Caller) []*Effect {
+	before, after := c.before.viewOf(caller), c.after.viewOf(caller)
+	key := [2]class{before.class(), after.class()}
+	effects, isKnown := c.byClass[key]
+	if !isKnown {
+		for _, t := range resourceTypes {
+			effects = append(effects, c.compareViews(before, after, t)...)
+		}
+		c.byClass[key] = effects
+	}
+	return effects
+}
+
+func (p *planner) compareViews(before, after view, t resourceType) (effects []*Effect) {
+	names := p.all[t.id]
+	if before.tenant == after.tenant {
+		names = p.touched[t.id]
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	prefixes := append(before.reach(t.id), after.reach(t.id)...)
+	names = withPrefixes(names, prefixes)
+	p.budget -= len(names) + len(prefixes)/16
+
+	found := map[Kind]map[rights][]string{}
+	add := func(kind Kind, r rights, name string) {
+		if r == 0 {
+			return
+		}
+		if found[kind] == nil {
+			found[kind] = map[rights][]string{}
+		}
+		found[kind][r] = append(found[kind][r], name)
+	}
+	for _, name := range names {
+		old := before.rights(t, name)
+		local := before.names.Local(kafka.Resource{Type: t.id, Name: name})
+		if old != 0 && t.id != kafka.ResourceCluster && before.names.Prefix() != after.names.Prefix() {
+			add(Redirect, old&p.usable(after, t, after.names.Inward(t.kind, local)), local)
+		}
+		if t.id != kafka.ResourceCluster && p.RemovesData(name) {
+			continue
+		}
+		next := after.rights(t, name)
+		add(Gain, next&^old, name)
+		add(Loss, old&^next, name)
+		if after.authorizer != nil && leaves(before.tenant, after.tenant) && before.tenant.Owns(name) {
+			add(Keep, old&next, name)
+		}
+	}
+	for _, kind := range kinds {
+		for _, r := range slices.Sorted(maps.Keys(found[kind])) {
+			e := Effect{Kind: kind, Tenant: p.cause(before.tenant, after.tenant), Of: t.noun, Operations: t.format(r)}
+			e.Names.Names = found[kind][r]
+			switch kind {
+			case Redirect:
+				e.From, e.To = before.names.Prefix(), after.names.Prefix()
+			case Keep:
+				e.Tenant = before.tenant.Name
+			}
+			effects = append(effects, p.effect(e))
+		}
+	}
+	return effects
+}
+
+// usable returns whether reads and writes of a resource would succeed. A group or a transactional ID
+// need not exist for that, and neither need a topic that the broker creates on first use.
+func (p *planner) usable(v view, t resourceType, name string) rights {
+	r := v.rights(t, name) & (1<<kafka.OpRead | 1<<kafka.OpWrite)
+	if t.id != kafka.ResourceTopic || r == 0 {
+		return r
+	}
+	if _, exists := p.Image.Topic(name); exists && !p.RemovesData(name) {
+		return r
+	}
+	mayCreate := v.allows(kafka.OpCreate, kafka.Cluster) || v.allows(kafka.OpCreate, kafka.TopicResource(name))
+	if mayCreate && p.Image.Broker.AutoCreateTopics {
+		return r
+	}
+	return 0
+}
+
+// compareMembership finds a change of the admin role, and the ACLs that a leaving user keeps. Those
+// also cover names that do not exist yet.
+func (p *planner) compareMembership(u *user) {
+	old, next := p.Old.OfUser(u.name), p.Next.OfUser(u.name)
+	role := func(kind Kind, tenant string) {
+		p.effect(Effect{Kind: kind, Tenant: tenant, Operations: "admin", Of: OfTenant, Names: ListOf(tenant)}).Users.add(u.name)
+	}
+	staysAdmin := old.IsAdmin(u.name) && next.IsAdmin(u.name) && old.Name == next.Name
+	if u.exists && next.IsAdmin(u.name) && !staysAdmin {
+		role(Gain, next.Name)
+	}
+	if u.exists && old.IsAdmin(u.name) && !staysAdmin {
+		role(Loss, old.Name)
+	}
+	joinsNamespace := next != nil && next.Names != nil
+	if !leaves(old, next) || joinsNamespace {
+		return
+	}
+	kept := Effect{Kind: Keep, Tenant: old.Name, Of: OfACL}
+	for _, acls := range []*auth.Index{p.after.acls, p.after.fileACLs()} {
+		for _, name := range []string{u.name, AnyUser} {
+			for a := range acls.OfPrincipal(kafka.User(name)) {
+				p.budget--
+				if auth.BelongsTo(old, a) {
+					kept.Names.add(aclText(a))
+				}
+			}
+		}
+	}
+	if !kept.Names.IsZero() {
+		p.effect(kept).Users.add(u.name)
+	}
+}
