@@ -49,7 +49,8 @@ func (c *Crash) CutAt(call, keep int) {
 }
 
 // Fail installs a hook that runs before each mutating call, which it receives in the
-// format of Calls. If the hook returns an error, the call fails without effect.
+// format of Calls. If the hook returns an error, the call fails without effect. As on Linux, what
+// a failed sync should have written stays readable, but no later sync writes it.
 func (c *Crash) Fail(fault func(call string) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -270,6 +271,7 @@ func (f *crashFile) Truncate(size int64) error {
 
 func (f *crashFile) Sync() error {
 	if _, err := f.c.mutate("sync %s", f.name); err != nil {
+		f.failWriteback(err)
 		return err
 	}
 	return f.File.Sync()

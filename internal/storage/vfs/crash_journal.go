@@ -35,17 +35,22 @@ func (j *crashJournal) Write(files []File) []error {
 	for i, f := range files {
 		file := f.(*crashFile)
 		_, errs[i] = j.c.mutate("writeback %s", file.name)
-		if errs[i] == nil {
-			j.c.mem.mu.Lock()
-			j.written[file.node()] = file.node().data.bytes()
-			j.c.mem.mu.Unlock()
+		if errs[i] != nil {
+			file.failWriteback(errs[i])
+			continue
 		}
+		j.c.mem.mu.Lock()
+		j.written[file.node()] = file.node().afterSync()
+		j.c.mem.mu.Unlock()
 	}
 	return errs
 }
 
 func (j *crashJournal) Commit(files []File) error {
 	if _, err := j.c.mutate("commit"); err != nil {
+		for _, f := range files {
+			f.(*crashFile).failWriteback(err)
+		}
 		return err
 	}
 	mem := j.c.mem

@@ -10,9 +10,14 @@ import (
 const SectorSize = 512
 
 // AfterKill returns a copy of the file system as a killed process leaves it, with all
-// writes intact. The copy can be crashed again.
+// writes readable. Those whose sync has not failed are durable too. The copy can be crashed again.
 func (c *Crash) AfterKill() *Crash {
-	return c.clone(func(n *node) *node { return n.copy(n.names, n.data.bytes()) })
+	return c.clone(func(n *node) *node {
+		kept := n.copy(n.names, n.data.bytes())
+		kept.durable = n.durable
+		kept.unwritten = maps.Clone(n.unwritten)
+		return kept
+	})
 }
 
 // AfterPowerCut returns a copy of the file system as a power failure leaves it. With
@@ -69,7 +74,7 @@ func (n *node) copy(names map[string]*node, data []byte) *node {
 
 // torn mixes synced and unsynced bytes sector by sector.
 func (n *node) torn(rng *rand.Rand) []byte {
-	data, size := n.data.bytes(), len(n.durable)
+	data, size := n.afterSync(), len(n.durable)
 	if rng.IntN(2) == 0 {
 		size = len(data)
 	}
@@ -87,7 +92,7 @@ func (n *node) torn(rng *rand.Rand) []byte {
 // markDurable marks the subtree as synced.
 func (n *node) markDurable() {
 	if n.names == nil {
-		n.durable = n.data.bytes()
+		n.durable = n.afterSync()
 		return
 	}
 	n.durableNames = maps.Clone(n.names)

@@ -31,6 +31,7 @@ type node struct {
 
 	durable      []byte           // file content at the last sync
 	durableNames map[string]*node // directory entries at the last sync
+	unwritten    map[int64]bool   // positions of the pages that a failed sync has marked clean
 	locked       bool
 }
 

@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"io"
+	"math"
 	"time"
 )
 
@@ -28,12 +29,14 @@ func (f *memoryFile) WriteAt(p []byte, off int64) (int, error) {
 	defer f.fs.mu.Unlock()
 	f.resize(max(f.node.data.size(), off+int64(len(p))))
 	f.node.data.writeAt(p, off)
+	f.node.markDirty(off, off+int64(len(p)))
 	return len(p), nil
 }
 
 func (f *memoryFile) Truncate(size int64) error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
+	f.node.markDirty(size+SectorSize-1, math.MaxInt64) // the pages that are removed whole
 	f.resize(size)
 	return nil
 }
@@ -48,7 +51,7 @@ func (f *memoryFile) Sync() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
 	if f.fs.track {
-		f.node.durable = f.node.data.bytes()
+		f.node.durable = f.node.afterSync()
 	}
 	return nil
 }
