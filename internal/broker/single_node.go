@@ -127,6 +127,9 @@ func (b *Broker) openLocalMetadata(ctx context.Context) error {
 // checkMetadata rejects a data directory that has topic logs but no metadata.
 // partition.Open would remove those logs as belonging to deleted topics.
 func (b *Broker) checkMetadata(log storage.Log) error {
+	if _, err := log.Epochs(); err != nil { // a log that cannot be loaded would look empty
+		return fmt.Errorf("read the metadata log: %w", err)
+	}
 	if o := log.Offsets(); o.End > o.Start {
 		return nil
 	}

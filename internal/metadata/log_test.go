@@ -39,6 +39,8 @@ func (l *memoryLog) Append(b record.Batch, _ time.Time) (storage.Appended, error
 	return storage.Appended{BaseOffset: base, NextOffset: l.end, AppendTime: -1}, nil
 }
 
+func (l *memoryLog) Epochs() (storage.Epochs, error) { return storage.Epochs{{Epoch: 1}}, nil }
+
 func (l *memoryLog) Wait(ctx context.Context, offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

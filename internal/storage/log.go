@@ -137,7 +137,8 @@ type Log interface {
 	// of the start, last stable offset or high watermark.
 	Watch(w *Waiter, from int64) (stop func())
 
-	// Offsets returns the current offsets and leader epoch.
+	// Offsets returns the current offsets and leader epoch. A log that cannot be
+	// loaded may look empty; Epochs returns the cause.
 	Offsets() Offsets
 
 	// OffsetFor returns the first record whose timestamp is at least ts, in

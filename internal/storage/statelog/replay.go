@@ -17,6 +17,10 @@ const replayBytes = 1 << 20
 // last batches. Keys and values are valid only during the call. Read and apply
 // errors include the offset.
 func (l *Log) Replay(ctx context.Context, apply func(record.Record) error) (next int64, err error) {
+	// Offsets reports no error, so a log that cannot be loaded would look empty.
+	if _, err := l.log.Epochs(); err != nil {
+		return 0, err
+	}
 	l.size.Store(0)
 	end := l.log.Offsets().End
 	if err := l.log.Wait(ctx, end); err != nil {
