@@ -27,6 +27,7 @@ type Options struct {
 	FlushAlways        bool          // log.flush=always; see Store.MayHaveLostWrites
 	FlushInterval      time.Duration // log.flush.interval.ms
 	FlushThreads       int           // log.flush.threads: maximum concurrent fsyncs
+	SharedFlush        bool          // log.flush.shared: logs share a flush if the file system allows it
 	DiskReserve        int64         // log.disk.reserve, in bytes
 	CheckpointInterval time.Duration // time between checkpoints
 	storage.Expiry
@@ -64,6 +65,7 @@ func DefaultOptions() Options {
 		NodeID:                1,
 		FlushInterval:         time.Second,
 		FlushThreads:          16,
+		SharedFlush:           true,
 		DiskReserve:           256 << 20,
 		CheckpointInterval:    time.Minute,
 		Expiry:                storage.DefaultExpiry(),

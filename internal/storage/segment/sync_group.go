@@ -16,13 +16,19 @@ const (
 	maxSharedBytes = 64 << 10
 )
 
-// openJournal lets logs share a flush if the file system allows it.
+// openJournal lets logs share a flush if the options and the file system allow it.
 func (s *Store) openJournal() {
-	journal, err := s.o.FS.OpenJournal(path.Join(s.o.Dir, lockFile))
-	if err != nil {
-		s.log.Debug("each partition needs its own fsync", zap.Error(err))
+	const own = "each partition gets its own fsync"
+	if !s.o.SharedFlush {
+		s.log.Info(own, zap.String("reason", "log.flush.shared is false"))
 		return
 	}
+	journal, err := s.o.FS.OpenJournal(path.Join(s.o.Dir, lockFile))
+	if err != nil {
+		s.log.Info(own, zap.String("reason", err.Error()))
+		return
+	}
+	s.log.Info("partitions share flushes of the disk (set log.flush.shared=false to give each its own fsync)")
 	s.journal = journal
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -105,6 +106,23 @@ func TestOnlySmallAppendsShareAFlush(t *testing.T) {
 }
 
 // A closed file may have been moved to another file system.
+func TestSharedFlushCanBeTurnedOff(t *testing.T) {
+	for shared, message := range map[bool]string{true: "partitions share flushes", false: "each partition gets its own"} {
+		c := vfs.NewCrash("/data").WithJournal()
+		o := testOptions(c, "/data")
+		o.SharedFlush = shared
+		core, logged := observer.New(zap.InfoLevel)
+		s, err := Open(o, zap.New(core), nil)
+		must(t, err)
+		appendToAll(t, openSynced(t, s, 2*maxFlushTurns, defaultConfig()), "x")
+		s.flush()
+		stop(t, s)
+		if got := slices.Contains(c.Calls(), "commit"); got != shared || logged.FilterMessageSnippet(message).Len() != 1 {
+			t.Errorf("got a shared flush = %t and the log %v, want %t and %q", got, logged.All(), shared, message)
+		}
+	}
+}
+
 func TestReopenedFileIsCheckedAgain(t *testing.T) {
 	elsewhere := []string{"none"}
 	c := vfs.NewCrash("/data").WithJournal(elsewhere...)

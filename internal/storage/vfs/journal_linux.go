@@ -32,7 +32,7 @@ const writeWindow = 64
 // POSIX promises none of this, so checkJournal admits only the systems that are known to work so.
 type osJournal struct {
 	marker *os.File
-	device uint64
+	system fileSystem
 }
 
 func (osFS) OpenJournal(name string) (Journal, error) {
@@ -51,10 +51,13 @@ func (osFS) OpenJournal(name string) (Journal, error) {
 // probe checks the system, and tries the calls that a sandbox may reject. Later, such an error
 // would look like a failed write.
 func (j *osJournal) probe() (err error) {
-	if j.device, err = deviceOf(j.marker); err != nil {
+	if j.system, err = fileSystemOf(j.marker); err != nil {
 		return err
 	}
-	device := fmt.Sprintf("%d:%d", unix.Major(j.device), unix.Minor(j.device))
+	if kind := j.system.kind; kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC {
+		return fmt.Errorf("the file system is not ext4 or XFS (statfs reports type %#x)", kind)
+	}
+	device := fmt.Sprintf("%d:%d", unix.Major(j.system.device), unix.Minor(j.system.device))
 	commit := func() error { return cmp.Or(j.touch(), fsync(j.marker)) }
 	if err := checkJournal(os.DirFS("/"), device, commit); err != nil {
 		return err
@@ -157,12 +160,21 @@ type descriptor interface {
 	Name() string
 }
 
-func deviceOf(f descriptor) (uint64, error) {
-	var st unix.Stat_t
-	if err := unix.Fstat(int(f.Fd()), &st); err != nil {
-		return 0, &os.PathError{Op: "fstat", Path: f.Name(), Err: err}
-	}
-	return uint64(st.Dev), nil
+// fileSystem identifies where a file is. The device alone does not: before Linux 5.6, an overlay can
+// report that of its upper layer. On an overlay, sync_file_range succeeds and writes nothing.
+type fileSystem struct {
+	device uint64
+	kind   int64 // the magic number of statfs
+}
+
+func fileSystemOf(f descriptor) (fileSystem, error) {
+	var file unix.Stat_t
+	var system unix.Statfs_t
+	err := cmp.Or(
+		fileCall("fstat", f, func(fd int) error { return unix.Fstat(fd, &file) }),
+		fileCall("fstatfs", f, func(fd int) error { return unix.Fstatfs(fd, &system) }),
+	)
+	return fileSystem{device: uint64(file.Dev), kind: int64(system.Type)}, err
 }
 
 func (j *osJournal) Covers(f File) bool {
@@ -170,8 +182,8 @@ func (j *osJournal) Covers(f File) bool {
 	if !ok {
 		return false
 	}
-	device, err := deviceOf(d)
-	return err == nil && device == j.device
+	system, err := fileSystemOf(d)
+	return err == nil && system == j.system
 }
 
 func (j *osJournal) Write(files []File) []error {

@@ -106,11 +106,11 @@ func uncheckedJournal(t *testing.T, files int) (*osJournal, []File) {
 		opened = append(opened, f)
 	}
 	marker := opened[files].(osFile).File
-	device, err := deviceOf(marker)
+	system, err := fileSystemOf(marker)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &osJournal{marker, device}, opened[:files]
+	return &osJournal{marker, system}, opened[:files]
 }
 
 func TestJournalReportsErrorsByFile(t *testing.T) {
@@ -153,5 +153,19 @@ func TestJournalCoversOnlyItsFileSystem(t *testing.T) {
 	defer elsewhere.Close()
 	if !j.Covers(files[0]) || j.Covers(elsewhere) || j.Covers(&memoryFile{}) {
 		t.Error("want only the file beside the marker to be covered")
+	}
+}
+
+func TestJournalChecksTheTypeOfTheFileSystem(t *testing.T) {
+	j, files := uncheckedJournal(t, 1)
+	j.system.kind++
+	if j.Covers(files[0]) {
+		t.Error("a file with the same device and another type is covered")
+	}
+	marker, err := os.Open("/proc/self/stat")
+	must(t, err)
+	defer marker.Close()
+	if err := (&osJournal{marker: marker}).probe(); err == nil || !strings.Contains(err.Error(), "type 0x9fa0") {
+		t.Errorf("got %v, want an error with the type of procfs", err)
 	}
 }
