@@ -228,6 +228,7 @@ func (l *Log) applyAppend(b record.Batch, now time.Time, cfg *storage.Config) {
 	seg.maxTS.Store(l.active.max.ts)
 	if cfg.Flush != storage.FlushOS {
 		seg.pin(true)
+		l.store.countAppend(int64(len(b)))
 	}
 	l.warnedFull, l.indexDirty, l.lastError = false, true, ""
 	seg.size.Add(int64(len(b)))

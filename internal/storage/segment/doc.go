@@ -30,7 +30,8 @@
 //	    producer-times              when each producer last wrote; never synced
 //	    leader-epoch-checkpoint     first offset of each leader epoch
 //	    log-start-offset-checkpoint written by DeleteRecords
-//	    <base>.<position>.cut       data that recovery truncated
+//	    <base>.<position>.cut       data that recovery truncated; if the name is taken,
+//	                                the leader epoch follows the position
 //	  <topic>-<partition>.<uuid>-delete/   awaiting removal
 //
 // Offsets in names have 20 digits, and binary integers are big-endian. Index
@@ -71,6 +72,20 @@
 // later epochs. Clients ignore an epoch below one they have seen for a topic ID, and
 // notice lost records only if the epoch changes. If the age is implausible, the epoch
 // takes a random step, and created.ms is reset to match it.
+//
+// # Failed syncs
+//
+// After a failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
+// next process, but no later sync writes them. So the log goes offline, and recovery takes these
+// steps for each segment with batches above the recovery point (recover_rewrite.go):
+//
+//  1. It writes those bytes over themselves. They do not change, so a crash here harms nothing.
+//  2. It syncs them. A failure takes the log offline again.
+//  3. Only then does it verify them. A page that was evicted before step 1 thus ends the log.
+//
+// Every recovery does so. A failing disk may not have stored lost.writes, and a container can get
+// a new boot ID while the page cache stays. A new log's partition.metadata is rewritten too. The
+// other files get their name only after their sync, or are written whole at each startup.
 //
 // # Shared flushes
 //
@@ -124,6 +139,8 @@
 // directory. Neither changes a shared file. Indexes and snapshots are replaced by a rename,
 // and so are cleaned segments. Only recovery makes a sealed segment the last one again. If
 // that segment has another link, recovery truncates a copy of it, and the next append rolls.
+// Recovery also copies a shared segment instead of rewriting it. Only a disk without space for
+// that copy gets the rewrite, which changes nothing but the modification time.
 //
 // # File descriptors
 //

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"time"
@@ -20,18 +21,16 @@ func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
 //   - The directory is a backup, or MarkRestored or MarkLostWrites was called.
 //   - An fsync failed.
 //   - The run ended uncleanly without Options.FlushAlways, and either the kernel may have
-//     restarted since, or a log is shorter than at that run's last checkpoint.
+//     restarted since, a log is shorter than at that run's last checkpoint, or a log has
+//     damage that a killed process cannot leave.
+//   - The run ended uncleanly, and recovery has truncated a log below its recovery point.
 //
 // It stays true across restarts until AcknowledgeLostWrites.
-func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites }
+func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites || s.Healthy() != nil }
 
 // MarkLostWrites durably sets MayHaveLostWrites. It must precede the appends of producers.
 func (s *Store) MarkLostWrites() error {
-	err := s.updateProperties(func(p *properties) {
-		p.lostWrites = true
-		p.lostEpoch = s.epoch
-	})
-	if err != nil {
+	if err := s.updateProperties((*properties).markLost); err != nil {
 		return err
 	}
 	for _, l := range s.all() {
@@ -44,6 +43,36 @@ func (s *Store) MarkLostWrites() error {
 	return nil
 }
 
+func (p *properties) markLost() {
+	p.lostWrites = true
+	p.lostEpoch = p.epoch
+}
+
+// saveFailure notes a failed sync for the next startup. The disk may reject that too, so each
+// checkpoint and the shutdown try again.
+func (s *Store) saveFailure() {
+	if s.Healthy() != nil {
+		_ = s.updateProperties(func(p *properties) { p.lostWrites = true })
+	}
+}
+
+// noteLostWrites sets MayHaveLostWrites if a truncation in seg may take acknowledged batches. That
+// finds a failed sync which the disk has kept saveFailure from noting.
+func (r *recovery) noteLostWrites(seg *segment, reason error) error {
+	s := r.l.store
+	if !s.live || s.clean || s.strict(r.l.tp) || s.props.Load().lostWrites {
+		return nil
+	}
+	interruptedAppend := seg == r.list[len(r.list)-1] && errors.Is(reason, record.ErrIncomplete)
+	unacknowledged := interruptedAppend || s.lastRun.allSynced
+	if unacknowledged && !r.syncedPastEnd() {
+		return nil
+	}
+	r.l.logger().Warn("writes were lost; recovering as after a power failure",
+		zap.String("evidence", "a log has damage that a process crash cannot leave"), zap.Int64("end_offset", r.end))
+	return s.updateProperties((*properties).markLost)
+}
+
 // AcknowledgeLostWrites durably resets MayHaveLostWrites.
 func (s *Store) AcknowledgeLostWrites() error {
 	return s.updateProperties(func(p *properties) { p.lostWrites = s.Healthy() != nil })
@@ -52,7 +81,10 @@ func (s *Store) AcknowledgeLostWrites() error {
 // detectLostWrites checks that the recovered logs have everything that the last run had written
 // at its checkpoint. A process crash keeps that, but a volume snapshot omits the page cache.
 func (s *Store) detectLostWrites(logs []*Log) error {
-	if s.MayHaveLostWrites() || s.lastRun.allSynced {
+	if s.MayHaveLostWrites() {
+		return s.MarkLostWrites() // for the logs that were recovered before another showed the loss
+	}
+	if s.lastRun.allSynced {
 		return nil
 	}
 	for _, l := range logs {

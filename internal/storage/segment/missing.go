@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -59,13 +60,18 @@ func (s *Store) checkInternalLogs(entries []*checkpointEntry) error {
 		if loss == "" {
 			continue
 		}
-		advice := "restore the whole directory from a backup"
-		if !s.strict(m.tp) {
-			advice += fmt.Sprintf(", or delete the file %q in it to start without the offsets, groups or transactions in that log", checkpointFile)
-		}
-		return fmt.Errorf("data directory %s %w: %s (%s)", s.o.Dir, ErrIncomplete, loss, advice)
+		return fmt.Errorf("data directory %s %w: %s (%s)", s.o.Dir, ErrIncomplete, loss, s.restoreAdvice(m.tp))
 	}
 	return nil
+}
+
+// restoreAdvice says what to do about an internal log that has lost synced batches.
+func (s *Store) restoreAdvice(tp kafka.TopicPartition) string {
+	advice := "restore the whole directory from a backup"
+	if !s.strict(tp) {
+		advice += fmt.Sprintf(", or delete the file %q in it to start without the offsets, groups or transactions in that log", checkpointFile)
+	}
+	return advice
 }
 
 // findLoss describes the first segment of an internal log that is missing or too short.

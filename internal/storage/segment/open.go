@@ -20,14 +20,15 @@ import (
 	"kaasd/internal/turns"
 )
 
-// recoverThreads is the number of logs recovered in parallel.
-const recoverThreads = 4
+// recoverThreads is the number of logs recovered in parallel. Each mostly waits for its sync.
+const recoverThreads = 16
 
 // Open locks a data directory, creating it if necessary, and recovers its logs after an
 // unclean shutdown. It fails with ErrKafkaDir, without writing anything, if the
 // directory is Apache Kafka's, and with ErrIncomplete if an internal log lacks synced batches.
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	s := newStore(o, log)
+	s.live = true
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)
 	}

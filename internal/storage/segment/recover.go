@@ -28,7 +28,8 @@ type recovery struct {
 	replayFrom int64 // producer state is rebuilt from this offset on
 	list       []*segment
 	epochs     storage.Epochs
-	end        int64 // offset after the last valid batch so far
+	end        int64    // offset after the last valid batch so far
+	rewritten  *segment // the last one that rewriteSegment has put on the disk
 	st         *state
 }
 
@@ -83,7 +84,7 @@ func (l *Log) load(now time.Time) error {
 func (l *Log) loadFrom(r *recovery) error {
 	steps := []func() error{
 		r.plan, r.readEpochs, r.readProducers, r.scan, r.checkComplete, r.restoreStart, r.skipLostOffsets, r.readProgress,
-		r.checkShared, r.readProducerTimes,
+		r.rewriteTopicID, r.checkShared, r.readProducerTimes,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -123,7 +124,7 @@ func (r *recovery) scan() error {
 		next := seg.next.Load()
 		pos, reason := r.scanSegment(seg, last)
 		switch {
-		case errors.Is(reason, errUnreadable):
+		case errors.Is(reason, errUnreadable), errors.Is(reason, errRewrite):
 			return reason
 		case reason != nil && !last && next <= r.verifyFrom && !r.l.cfg.Load().Strict:
 			r.reportGap(seg.base, "synced batches are corrupt: "+reason.Error()) // later segments are still valid
@@ -138,14 +139,7 @@ func (r *recovery) scan() error {
 
 // syncedPastEnd reports whether the log is known to have been synced beyond the batches
 // found so far. If so, a hole there is damage, and the later segments are still valid.
-func (r *recovery) syncedPastEnd() bool {
-	if m := r.l.checkpointed; m != nil {
-		return r.end < m.recoveryPoint
-	}
-	// The log is newer than the checkpoint, or the checkpoint is lost. A producer snapshot
-	// is written only after everything below its offset has been synced.
-	return len(r.snaps) > 0 && r.end < r.snaps[len(r.snaps)-1]
-}
+func (r *recovery) syncedPastEnd() bool { return r.end < r.syncedOffset() }
 
 // useIndex loads the active segment's index files, which are complete only after a clean
 // shutdown. It reports whether it succeeded.
@@ -185,6 +179,12 @@ func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error
 		b, err := w.header(pos)
 		if err == io.EOF {
 			return pos, nil
+		}
+		if err == nil && r.needsRewrite(seg, b) {
+			if err := r.rewriteSegment(seg, w, pos); err != nil {
+				return pos, err
+			}
+			continue
 		}
 		if err == nil && (b.NextOffset() > r.verifyFrom || b.Control()) {
 			b, err = w.batch(b, pos)
@@ -265,6 +265,12 @@ func (r *recovery) restoreStart() error {
 	start, err := readStart(r.fs, r.dir)
 	if err != nil {
 		return err
+	}
+	if m := r.l.checkpointed; start > 0 && (m == nil || start > m.start) {
+		// DeleteRecords may have failed after its rename, and a retry would find nothing to do.
+		if err := r.fs.SyncDir(r.dir); err != nil {
+			return err
+		}
 	}
 	known := start
 	if m := r.l.checkpointed; m != nil {
@@ -364,6 +370,9 @@ func (r *recovery) install() {
 	cleanlyClosed := r.trusted && l.store.clean
 	if n := len(r.list); n > 0 && !cleanlyClosed && r.list[n-1].base >= st.recoveryPoint {
 		st.dirDirty = true
+	}
+	if r.rewritten != nil && len(st.pending) == 0 && !st.dirDirty {
+		st.recoveryPoint = r.end // the rewrite has left nothing to sync
 	}
 	if n := len(r.epochs); n > 0 {
 		st.epoch = r.epochs[n-1].Epoch

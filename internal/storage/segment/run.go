@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -42,6 +43,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 				return
 			}
 		}
+		s.saveFailure()
 		s.tryCheckpoint()
 	}
 }
@@ -76,6 +78,7 @@ func (s *Store) stop() error {
 	err := g.Wait()
 	close(s.stopped)
 	s.work.Wait()
+	s.saveFailure()
 	if err == nil {
 		err = s.Healthy()
 	}
@@ -102,8 +105,19 @@ func (s *Store) markClean() error {
 	if err := s.Healthy(); err != nil { // the checkpoint syncs files of logs too
 		return err
 	}
+	// With the marker, the next startup would take such a log's outdated entry for its offsets.
+	if !s.clean && slices.ContainsFunc(s.all(), (*Log).recoveryFailed) {
+		return nil
+	}
 	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, cleanFile), nil)
 	return errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
+}
+
+// recoveryFailed reports whether the log's offsets are unknown because it could not be loaded.
+func (l *Log) recoveryFailed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state == nil && l.lastError != "" && !l.offsetsKnown.Load()
 }
 
 // shutdown syncs the log and takes it offline.

@@ -1,13 +1,9 @@
 package segment
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
-
-	"kaasd/internal/storage/vfs"
 )
 
 // Linkable returns those of a data directory's files that may get a hard link in a backup: the
@@ -67,14 +63,8 @@ func (r *recovery) shorten(seg *segment, pos int64) error {
 
 // unshare replaces the file of a segment with a copy of its first size bytes.
 func (r *recovery) unshare(seg *segment, size int64) error {
-	temp := seg.logPath + vfs.TempSuffix
-	err := r.copyPrefix(seg, size, temp)
-	if err == nil {
-		err = r.fs.Rename(temp, seg.logPath)
-	}
-	if err != nil {
-		r.l.store.removeTempFile(temp)
-		return fmt.Errorf("copy %s, which a backup shares, to truncate it (no copy is needed once that backup is deleted): %w",
+	if err := r.copyToFile(seg.logPath, seg, 0, size); err != nil {
+		return fmt.Errorf("copy %s, which a backup shares, to repair it (no copy is needed once that backup is deleted): %w",
 			seg.logPath, err)
 	}
 	// The open file is the backup's from now on.
@@ -84,22 +74,4 @@ func (r *recovery) unshare(seg *segment, size int64) error {
 	seg.files.closed(seg)
 	// A power failure must not bring back the old file after writes to the new one were synced.
 	return r.fs.SyncDir(r.dir)
-}
-
-func (r *recovery) copyPrefix(seg *segment, size int64, name string) error {
-	from, err := seg.acquire()
-	if err != nil {
-		return err
-	}
-	defer seg.release()
-	to, err := r.fs.OpenWrite(name) // listFiles has removed any earlier one
-	if err != nil {
-		return err
-	}
-	_, err = io.CopyN(io.NewOffsetWriter(to, 0), io.NewSectionReader(from, 0, size), size)
-	if err == nil {
-		// Otherwise a power failure after the rename could lose batches that were synced.
-		err = to.Sync()
-	}
-	return errors.Join(err, to.Close())
 }

@@ -37,6 +37,7 @@ type Store struct {
 	epoch          int32
 	validatedEpoch int32 // see properties.validatedEpoch
 	fresh          bool
+	live           bool       // opened for a broker, not to read a directory or to finish a backup
 	clean          bool       // the last shutdown was clean
 	lastRun        properties // as found at startup
 
@@ -61,7 +62,8 @@ type Store struct {
 
 	lastRetention atomic.Pointer[time.Time] // start of the last periodic pass, or nil
 
-	serials atomic.Uint32 // the last Log.serial
+	appended atomic.Int64  // bytes; see countAppend
+	serials  atomic.Uint32 // the last Log.serial
 
 	broken             atomic.Pointer[failure] // the first permanent failure of a log
 	descriptorWarnings limit.LogLimiter
@@ -219,7 +221,7 @@ func (s *Store) warnIfLowOnSpace() {
 
 func (s *Store) markUnhealthy(tp kafka.TopicPartition, err error) {
 	s.broken.CompareAndSwap(nil, &failure{fmt.Errorf("partition %s: %w", tp, err)})
-	_ = s.updateProperties(func(p *properties) { p.lostWrites = true }) // best effort on a failing disk
+	s.saveFailure()
 }
 
 // startTask registers a background goroutine, which must call endTask. It returns false
@@ -263,6 +265,16 @@ func (s *Store) requestCheckpoint() {
 	select {
 	case s.stale <- struct{}{}:
 	default:
+	}
+}
+
+// checkpointBytes is the amount of appends after which a checkpoint does not wait for its interval.
+const checkpointBytes = 256 << 20
+
+// countAppend bounds what a recovery must verify and rewrite.
+func (s *Store) countAppend(bytes int64) {
+	if s.appended.Add(bytes)%checkpointBytes < bytes {
+		s.requestCheckpoint()
 	}
 }
 

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path"
@@ -135,7 +136,8 @@ func (l *Log) runJob(j syncJob) error {
 		}
 	}
 	if j.parentDirty {
-		if err := errors.Join(syncFile(fsys, path.Join(dir, metadataFile)), fsys.SyncDir(l.store.o.Dir)); err != nil {
+		// A transient second error must not cause a retry of a failed fsync.
+		if err := cmp.Or(syncFile(fsys, path.Join(dir, metadataFile)), fsys.SyncDir(l.store.o.Dir)); err != nil {
 			return err
 		}
 	}

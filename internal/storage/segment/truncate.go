@@ -10,11 +10,9 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// maxSavedTail limits the size of a .cut file copied from a truncated segment.
-const maxSavedTail = 64 << 20
-
 // truncateLog ends the log at pos in segment i and saves the removed data in .cut files.
-// For a strict log it fails instead if the data may have been acknowledged.
+// For a strict log it fails instead if the data may have been acknowledged, and for the other
+// internal logs if the checkpoint says that it was synced.
 func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 	seg := r.list[i]
 	if r.l.cfg.Load().Strict {
@@ -28,6 +26,14 @@ func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 		if err := r.checkComplete(); err != nil { // fail before changing any file
 			return err
 		}
+	}
+	if r.l.tp.IsInternal() && r.l.checkpointed != nil && r.syncedPastEnd() {
+		return fmt.Errorf("%s is corrupt at byte %d, offset %d: %w (%s)",
+			seg.logPath, pos, r.end, reason, r.l.store.restoreAdvice(r.l.tp))
+	}
+	// The truncation removes the evidence, and a crash may follow it.
+	if err := r.noteLostWrites(seg, reason); err != nil {
+		return err
 	}
 	lost := seg.size.Load() - pos
 	kept, err := r.saveTail(seg, pos)
@@ -96,7 +102,7 @@ func (r *recovery) removeSegments(i int, keep bool) error {
 			return err
 		}
 		if keep && !zeros {
-			if err := r.fs.Rename(seg.path+logSuffix, seg.path+".0"+cutSuffix); err != nil {
+			if err := r.fs.Rename(seg.path+logSuffix, r.cutName(seg, 0)); err != nil {
 				return err
 			}
 		}
@@ -118,21 +124,26 @@ func (r *recovery) saveTail(seg *segment, pos int64) (string, error) {
 	if err != nil || zeros {
 		return "", err
 	}
-	file, err := seg.acquire()
-	if err != nil {
-		return "", err
-	}
-	defer seg.release()
-	tail := make([]byte, min(seg.size.Load()-pos, maxSavedTail))
-	if _, err := readFull(file, tail, pos); err != nil {
-		return "", err
-	}
-	name := fmt.Sprintf("%s.%d%s", seg.path, pos, cutSuffix)
-	err = vfs.WriteFile(r.fs, name, tail)
-	if errors.Is(err, vfs.ErrFull) { // recovering the partition matters more than the copy
+	name := r.cutName(seg, pos)
+	err = r.copyToFile(name, seg, pos, seg.size.Load())
+	if errors.Is(err, vfs.ErrFull) && !r.syncedPastEnd() { // the partition matters more than a torn write
 		return "", nil
 	}
-	return name, err
+	if err != nil {
+		return "", fmt.Errorf("%s is damaged at byte %d; save the rest of it: %w", seg.logPath, pos, err)
+	}
+	// A power failure must not keep the truncation and lose the copy.
+	return name, r.fs.SyncDir(r.dir)
+}
+
+// cutName returns the name for the bytes of seg from pos on. The leader epoch keeps it from replacing
+// the file of an earlier startup.
+func (r *recovery) cutName(seg *segment, pos int64) string {
+	name := fmt.Sprintf("%s.%d", seg.path, pos)
+	if vfs.Exists(r.fs, name+cutSuffix) {
+		name = fmt.Sprintf("%s.%d", name, r.l.store.epoch)
+	}
+	return name + cutSuffix
 }
 
 // allZeros reports whether seg contains only zeros from pos on.

@@ -1,0 +1,136 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/vfs"
+)
+
+// errRewrite marks an I/O error of a rewrite, as opposed to corrupt data.
+var errRewrite = errors.New("write the recovered batches to the disk")
+
+// syncedOffset returns the offset below which the log is known to have been synced.
+func (r *recovery) syncedOffset() int64 {
+	if m := r.l.checkpointed; m != nil {
+		return m.recoveryPoint
+	}
+	// The log is newer than the checkpoint, or the checkpoint is lost. A producer snapshot
+	// is written only after everything below its offset has been synced.
+	if len(r.snaps) > 0 {
+		return r.snaps[len(r.snaps)-1]
+	}
+	return 0
+}
+
+// needsRewrite reports whether a failed sync may have left b, a batch of seg, only in the page cache.
+func (r *recovery) needsRewrite(seg *segment, b record.Batch) bool {
+	if !r.l.store.live || r.trusted || r.rewritten == seg {
+		return false
+	}
+	// skipLostOffsets writes the only new batch below the recovery point.
+	placeholder := seg == r.list[len(r.list)-1] && seg.size.Load() == record.HeaderSize
+	return placeholder || b.NextOffset() > r.syncedOffset()
+}
+
+// rewriteSegment puts seg on the disk from pos on. Its scanner w then reads those bytes anew, because
+// the kernel may have evicted a page between an earlier read and the rewrite.
+func (r *recovery) rewriteSegment(seg *segment, w *scanner, pos int64) error {
+	shared, err := r.fs.Shared(seg.logPath)
+	if shared {
+		err = r.unshare(seg, seg.size.Load())
+	}
+	// Without space for a copy, the backup's file gets the same bytes and a new modification time.
+	if (err == nil && !shared) || errors.Is(err, vfs.ErrFull) {
+		err = r.rewrite(w.file, pos)
+	}
+	if err == nil {
+		w.file, err = seg.acquire() // unshare has replaced the file
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errRewrite, err)
+	}
+	seg.release() // the scan holds another reference
+	w.n = 0
+	r.rewritten = seg
+	return nil
+}
+
+// rewriteTopicID puts the topic ID file of a new log on the disk. The log's first sync does that,
+// but it may have failed or never run.
+func (r *recovery) rewriteTopicID() error {
+	m := r.l.checkpointed
+	synced := m != nil && (m.fullySynced() || m.recoveryPoint > m.start)
+	if !r.l.store.live || !r.st.dirExists || synced {
+		return nil
+	}
+	file, err := r.fs.OpenWrite(path.Join(r.dir, metadataFile))
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.rewrite(file, 0), file.Close())
+}
+
+// rewrite writes a file's bytes from pos on over themselves, and syncs them.
+func (r *recovery) rewrite(file vfs.File, pos int64) error {
+	size, err := file.Size()
+	if err != nil {
+		return err
+	}
+	if err := r.copyRange(io.NewOffsetWriter(file, pos), file, pos, size); err != nil {
+		return err
+	}
+	if err := file.Sync(); err != nil {
+		return r.l.failPermanently("sync", err)
+	}
+	return nil
+}
+
+// copyRange copies the bytes [pos, end) of a file.
+func (r *recovery) copyRange(to io.Writer, from vfs.File, pos, end int64) error {
+	buf := r.l.store.buffers.Get()
+	defer r.l.store.buffers.Put(buf)
+	n, err := io.CopyBuffer(to, io.NewSectionReader(from, pos, end-pos), buf)
+	if err == nil && n < end-pos {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// copyToFile atomically replaces a file with the bytes [pos, end) of seg. The name is durable only
+// after SyncDir.
+func (r *recovery) copyToFile(name string, seg *segment, pos, end int64) error {
+	// Each use of the log repeats a failed recovery, which must not fill the disk each time.
+	if free, err := r.fs.Free(r.dir); err == nil && free < end-pos {
+		return fmt.Errorf("%w: the copy needs %d bytes, and %d are free", vfs.ErrFull, end-pos, free)
+	}
+	from, err := seg.acquire()
+	if err != nil {
+		return err
+	}
+	defer seg.release()
+	temp := name + vfs.TempSuffix
+	to, err := r.fs.OpenWrite(temp)
+	if err != nil {
+		return err
+	}
+	err = to.Truncate(0)
+	if err == nil {
+		err = r.copyRange(io.NewOffsetWriter(to, 0), from, pos, end)
+	}
+	if err == nil {
+		// Otherwise a power failure after the rename could lose batches that were synced.
+		err = to.Sync()
+	}
+	err = errors.Join(err, to.Close())
+	if err == nil {
+		err = r.fs.Rename(temp, name)
+	}
+	if err != nil {
+		r.l.store.removeTempFile(temp)
+	}
+	return err
+}

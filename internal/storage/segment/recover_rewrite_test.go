@@ -1,0 +1,152 @@
+package segment
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage/vfs"
+)
+
+func TestRecoveryRewritesOnlyWhatTheCheckpointLacks(t *testing.T) {
+	o, fs := backup(t, true)
+	s := openStore(t, o)
+	appendBatch(t, openLog(t, s, smallSegments()), batch(1, noon.UnixMilli(), "value 0"))
+	kill(s)
+	last := "orders-0/" + baseName(12) + logSuffix
+	for _, want := range [][]string{{"write " + last + " 225+75", "sync " + last}, nil} {
+		before := len(fs.Calls())
+		s = openStore(t, o)
+		must(t, openLog(t, s, alwaysConfig()).ready())
+		got := slices.DeleteFunc(fs.Calls()[before:], func(call string) bool { return !strings.Contains(call, "-0") })
+		if !slices.Equal(got, want) {
+			t.Errorf("got the calls %q, want %q", got, want)
+		}
+		stop(t, s)
+	}
+}
+
+// noFreeSpace reports a full disk.
+type noFreeSpace struct{ vfs.FS }
+
+func (noFreeSpace) Free(string) (int64, error) { return 0, nil }
+
+func TestRewriteLeavesLinkedSegmentAlone(t *testing.T) {
+	for _, full := range []bool{false, true} {
+		o := testOptions(vfs.OS(), t.TempDir())
+		s := openStore(t, o)
+		for range 10 {
+			appendBatch(t, openLog(t, s, smallSegments()), batch(1, noon.UnixMilli(), "value 0"))
+		}
+		kill(s)
+		link := filepath.Join(t.TempDir(), "link")
+		must(t, os.Link(filepath.Join(o.Dir, "orders-0", baseName(0)+logSuffix), link))
+		must(t, os.Chtimes(link, time.Time{}, noon))
+		before := describeFiles(t, filepath.Dir(link))
+		if full {
+			o.FS = noFreeSpace{o.FS}
+		}
+		s = openStore(t, o)
+		if got := values(t, openLog(t, s, smallSegments()), 0); len(got) != 10 {
+			t.Errorf("full %t: got %d records, want 10", full, len(got))
+		}
+		stop(t, s)
+		if shared, err := o.FS.Shared(link); err != nil || shared != full {
+			t.Errorf("full %t: got shared = %t, %v", full, shared, err)
+		}
+		if full {
+			must(t, os.Chtimes(link, time.Time{}, noon))
+		}
+		if diff := cmp.Diff(before, describeFiles(t, filepath.Dir(link))); diff != "" {
+			t.Errorf("full %t: linked file (-before +after):\n%s", full, diff)
+		}
+	}
+}
+
+func TestManyAppendsRequestACheckpoint(t *testing.T) {
+	s := openStore(t, testOptions(vfs.Memory(), "/data"))
+	defer stop(t, s)
+	s.appended.Store(checkpointBytes - 100)
+	for want := range 2 {
+		appendBatch(t, openLog(t, s, defaultConfig()), batch(1, 0, "value 0"))
+		if got := len(s.stale); got != want {
+			t.Errorf("got %d requests, want %d", got, want)
+		}
+	}
+}
+
+func TestShutdownDoesNotHideAFailedRecovery(t *testing.T) {
+	o, fs := backup(t, true)
+	s := openStore(t, o)
+	appendBatch(t, openLog(t, s, smallSegments()), batch(1, 0, "x"))
+	kill(s)
+	failCalls(fs, "write orders-0", errDisk)
+	stop(t, openStore(t, o))
+	fs.Fail(nil)
+	if got := openLog(t, openStore(t, o), smallSegments()).Offsets().End; got != 16 {
+		t.Errorf("the log ends at %d, want 16", got)
+	}
+}
+
+func TestRetriedDeleteRecordsIsDurable(t *testing.T) {
+	o, fs := backup(t, true)
+	for _, fault := range []error{errDisk, nil} {
+		failCalls(fs, "syncdir orders-0", fault)
+		s := openStore(t, o)
+		if _, err := openLog(t, s, smallSegments()).DeleteRecords(t.Context(), 2); (err == nil) != (fault == nil) {
+			t.Fatalf("got %v, want %v", err, fault)
+		}
+		kill(s)
+	}
+	o.FS = fs.AfterPowerCut(0)
+	wantStart(t, openLog(t, openStore(t, o), smallSegments()), 2)
+}
+
+func TestShutdownNotesAFailedSyncOnceTheDiskIsBack(t *testing.T) {
+	o, fs := backup(t, true)
+	o.BootID = "same"
+	s := openStore(t, o)
+	appendBatch(t, openLog(t, s, smallSegments()), batch(1, 0, "x"))
+	failCalls(fs, "sync", errDisk)
+	s.flush()
+	fs.Fail(nil)
+	terminate(s)
+	o.FS = fs.AfterPowerCut(0)
+	if !openStore(t, o).MayHaveLostWrites() {
+		t.Error("the loss is not reported")
+	}
+}
+
+func TestOnlyDamageThatNoKillLeavesShowsLostWrites(t *testing.T) {
+	hole := func(b []byte) []byte { clear(b[len(b)-20:]); return b }
+	for name, tt := range map[string]struct {
+		damage       func([]byte) []byte
+		always, want bool
+	}{
+		"interrupted append":  {damage: func(b []byte) []byte { return b[:len(b)-1] }},
+		"hole":                {damage: hole, want: true},
+		"unacknowledged hole": {damage: hole, always: true},
+	} {
+		o := testOptions(vfs.Memory(), "/data")
+		o.BootID = "same"
+		o.FlushAlways = tt.always
+		s := openStore(t, o)
+		produceSequence(t, s, 1, 0, kafka.NoError)
+		produceSequence(t, s, 1, 1, kafka.NoError)
+		kill(s)
+		edit(t, o.FS, firstSegment, tt.damage)
+		s = openStore(t, o)
+		if got := s.MayHaveLostWrites(); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		}
+		if tt.want {
+			produceSequence(t, s, 1, 2, kafka.NoError)
+		}
+	}
+}
