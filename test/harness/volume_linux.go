@@ -35,14 +35,19 @@ func MountVolume(t testing.TB, kind string) *Volume {
 // MountFormat mounts a new file system until the test ends, or skips the test.
 func MountFormat(t testing.TB, format Format) *Volume {
 	t.Helper()
+	return MountImage(t, format, filepath.Join(t.TempDir(), "image"), 2<<30)
+}
+
+// MountImage is MountFormat with the name and the size in bytes of the new image.
+func MountImage(t testing.TB, format Format, image string, size int64) *Volume {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("mounting a file system image needs root")
 	}
-	temp := t.TempDir()
-	v := &Volume{format: format, Image: filepath.Join(temp, "image"), Dir: filepath.Join(temp, "mount")}
+	v := &Volume{format: format, Image: image, Dir: filepath.Join(t.TempDir(), "mount")}
 	Must(t, os.Mkdir(v.Dir, 0o700))
 	Must(t, os.WriteFile(v.Image, nil, 0o600))
-	Must(t, os.Truncate(v.Image, 2<<30)) // sparse
+	Must(t, os.Truncate(v.Image, size)) // sparse
 	Run(t, Command("mkfs."+format.Kind, append(strings.Fields(format.Mkfs), "-q", v.Image)...))
 	if err := v.Mount(); err != nil {
 		t.Skipf("this machine cannot mount an image: %v", err)

@@ -4,5 +4,7 @@
 // file system down without flushing, and mounts it again. That discards the page cache and the
 // uncommitted journal. It does not model a disk that loses or reorders writes in its own cache.
 //
+// A sync fails for real on an image in a full tmpfs, as on a thin-provisioned volume.
+//
 // The tests need SOAK=1, Linux and root.
 package powercut

@@ -71,6 +71,12 @@ func (v *volume) shutDown() error {
 func (v *volume) cutPower(t *testing.T) {
 	t.Helper()
 	harness.Must(t, v.shutDown())
+	v.remount(t)
+}
+
+// remount empties the page cache of the volume. No file may be open.
+func (v *volume) remount(t *testing.T) {
+	t.Helper()
 	harness.Eventually(t, v.Unmount) // a process that another test is starting can hold our descriptor
 	// A new mount namespace of any program keeps the file system, and mount would return it as it is.
 	harness.Eventually(t, func() error {

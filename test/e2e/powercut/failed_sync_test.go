@@ -1,0 +1,153 @@
+//go:build e2e && linux
+
+package powercut
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
+
+	"kaasd/test/harness"
+	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
+)
+
+const (
+	thinBytes      = 400 << 20 // XFS needs 300 MiB
+	thinPartitions = 16
+)
+
+// thinNode is a node on a thin-provisioned volume: a sparse image in a small tmpfs, the pool.
+// While the pool is full, the file system accepts writes, and their sync fails.
+type thinNode struct {
+	node
+	pool  string
+	acked []*kgo.Record // of the topic "thin"
+}
+
+// startThinNode must run in a sandbox, which keeps its mounts private.
+func startThinNode(t *testing.T, binary, kind, flush string) *thinNode {
+	n := &thinNode{node: node{t: t, flush: flush}, pool: t.TempDir()}
+	harness.Must(t, unix.Mount("tmpfs", n.pool, "tmpfs", 0, fmt.Sprint("size=", thinBytes)))
+	t.Cleanup(func() { harness.Eventually(t, func() error { return unix.Unmount(n.pool, 0) }) })
+	n.volume = &volume{harness.MountImage(t, harness.Format{Kind: kind}, filepath.Join(n.pool, "image"), thinBytes)}
+	// Only free blocks stay sparse. A failed write of the journal would stop the whole file system.
+	harness.Run(t, harness.Command("fallocate", "--length", fmt.Sprint(thinBytes), n.volume.Image))
+	harness.Run(t, harness.Command("fstrim", n.volume.Dir))
+
+	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"), "--log-flush", flush)
+	harness.Must(t, n.Start())
+	n.killAtEnd()
+	harness.CreateTopic(t, []string{n.Address}, "thin", thinPartitions, nil)
+	return n
+}
+
+// produce writes records to the partitions in turn, and notes those that are acknowledged.
+func (n *thinNode) produce(ctx context.Context, client *kgo.Client, count int, value string) error {
+	var records []*kgo.Record
+	for i := range count {
+		records = append(records, &kgo.Record{Topic: "thin", Partition: int32(i % thinPartitions), Value: fmt.Append(nil, i, value)})
+	}
+	results := client.ProduceSync(ctx, records...)
+	for _, r := range results {
+		if r.Err == nil {
+			n.acked = append(n.acked, r.Record)
+		}
+	}
+	return results.FirstErr()
+}
+
+func (n *thinNode) mustProduce(count int, value string) {
+	client := newClient(n.t, n.Address)
+	defer client.Close()
+	harness.Must(n.t, n.produce(n.t.Context(), client, count, value))
+}
+
+// failSync fills the pool until a sync has failed and end has stopped the broker.
+func (n *thinNode) failSync(end func()) {
+	t := n.t
+	harness.Run(t, harness.Command("sync", "--file-system", n.volume.Dir))
+	var pool unix.Statfs_t
+	harness.Must(t, unix.Statfs(n.pool, &pool))
+	filler := filepath.Join(n.pool, "filler")
+	harness.Run(t, harness.Command("fallocate", "--length", fmt.Sprint(pool.Bavail*uint64(pool.Bsize)), filler))
+
+	client := newClient(t, n.Address)
+	var producer sync.WaitGroup
+	producer.Go(func() { _ = n.produce(t.Context(), client, thinPartitions, strings.Repeat("x", 50_000)) })
+	err := n.WaitForOutput("partition is offline until restart")
+	client.Close()
+	producer.Wait()
+	harness.Must(t, err)
+	end()
+	harness.Must(t, os.Remove(filler))
+}
+
+// outliveFailedSync fails a sync, restarts the broker, writes more, and starts it on the remounted volume.
+func (n *thinNode) outliveFailedSync(killed bool) {
+	t := n.t
+	n.mustProduce(thinPartitions, "first")
+	if killed {
+		n.failSync(n.Kill)
+	} else {
+		n.failSync(func() { _ = n.Stop() }) // its exit status reports the failure
+	}
+	harness.Must(t, n.Start())
+	n.mustProduce(1000, "later")
+	if killed {
+		n.Kill()
+	} else {
+		harness.Must(t, n.Stop())
+	}
+	if killed && n.flush != "always" { // a power cut may take its last records
+		n.volume.remount(t)
+	} else {
+		n.volume.cutPower(t)
+	}
+	harness.Must(t, n.Start())
+}
+
+// checkAcked looks for each acknowledged record in the values of its partition.
+func (n *thinNode) checkAcked(values [thinPartitions][]string) {
+	lost := 0
+	for _, r := range n.acked {
+		if got := values[r.Partition]; r.Offset >= int64(len(got)) || got[r.Offset] != string(r.Value) {
+			lost++
+		}
+	}
+	if lost > 0 {
+		n.t.Errorf("%d of %d acknowledged records are lost", lost, len(n.acked))
+	}
+}
+
+func TestFailedSyncLosesNothing(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	binary := harness.Binary(t)
+	for _, kind := range []string{"ext4", "xfs"} {
+		for _, flush := range []string{"always", "interval"} {
+			for stop, killed := range map[string]bool{"killed": true, "stopped": false} {
+				t.Run(kind+"/"+flush+"/"+stop, func(t *testing.T) {
+					n := startThinNode(t, binary, kind, flush)
+					n.outliveFailedSync(killed)
+					var values [thinPartitions][]string
+					for p := range values {
+						values[p] = n.readCommitted("thin", int32(p))
+					}
+					n.checkAcked(values)
+					harness.Must(t, n.Stop())
+					harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
+				})
+			}
+		}
+	}
+}
