@@ -19,6 +19,7 @@ import (
 //   - The response is limited to the client's quota balance, and is empty if the client
 //     is in debt. The first batch is always sent whole, so a batch larger than the quota
 //     cannot block a consumer.
+//   - If a rate limit or fetch.max.bytes cuts responses, the partitions take turns.
 //   - The replica ID is ignored, and every fetch is charged as a consumer's.
 //   - A session is evicted only after two idle minutes, never for a larger one.
 //   - A fetch with an unknown or unauthorized partition gets no session.
@@ -33,6 +34,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 		return f.sessionError(err), nil
 	}
 	f.maxBytes = max(0, min(int(req.MaxBytes), c.image.Broker.FetchMaxBytes))
+	f.capped = f.maxBytes < int(req.MaxBytes)
 	if err := f.resolve(positions); err != nil {
 		return nil, err
 	}
@@ -54,6 +56,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 		return f.empty(), nil
 	}
 	f.chargeTopics()
+	f.endTurns()
 	resp := f.response()
 	if resolved && req.SessionEpoch == fetchsession.InitialEpoch {
 		resp.SessionID = h.fetchSessions.Create(c.owner(), f.results(), f.byID, c.fetchTime)
@@ -103,12 +106,16 @@ type fetchCall struct {
 	committed bool               // isolation level read_committed
 	session   fetchsession.Fetch // zero for a full fetch
 	maxBytes  int                // bytes of records
+	capped    bool               // maxBytes is the limit of the broker, not of the client
 
 	partitions  []fetchPartition // without the idle ones of a session
 	found       int              // bytes of records
 	more        bool             // a read stopped at a size limit or segment boundary
 	failed      bool             // a partition has an error
 	interrupted bool             // shutdown, memory pressure or another request of the session ended the wait
+
+	cut   bool              // a limit of the broker has kept records out of the response
+	order []*fetchPartition // those with records to read, by turn; nil until that matters
 
 	miss    storage.Miss      // what to do about records that are only in the object store
 	loading []<-chan struct{} // downloads that the last read is missing
@@ -119,6 +126,7 @@ type fetchPartition struct {
 	fetchsession.Position
 	name    string   // of the topic, also if it is requested by ID
 	skipped bool     // its topic is in debt, so only offsets are read
+	short   bool     // the size of the response has kept records out of the last read
 	log     readable // nil if the lookup failed
 	err     error    // from the lookup or the last read
 	records storage.Records
@@ -188,10 +196,14 @@ func (f *fetchCall) read(limit int) {
 	f.release()
 	f.found, f.more, f.failed, f.loading = 0, false, false, nil
 	for i := range f.partitions {
-		fp := &f.partitions[i]
-		if fp.err = f.readOne(fp, limit-f.found); fp.err != nil {
-			f.failed, fp.offsets = true, unknownOffsets
-		}
+		f.readNext(&f.partitions[i], limit)
+	}
+}
+
+// readNext adds a partition to a read of up to limit bytes.
+func (f *fetchCall) readNext(fp *fetchPartition, limit int) {
+	if fp.err = f.readOne(fp, limit-f.found); fp.err != nil {
+		f.failed, fp.offsets = true, unknownOffsets
 	}
 }
 
@@ -233,6 +245,7 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 		return f.readError(err)
 	}
 	fp.offsets = logOffsets{s.Offsets.Start, s.Offsets.LastStable, s.Offsets.HighWatermark}
+	fp.short = left < int(fp.MaxBytes) && max(fp.Offset, s.Next) < f.end(fp)
 	if s.Loading != nil {
 		f.loading = append(f.loading, s.Loading)
 	}
@@ -271,10 +284,23 @@ func (f *fetchCall) reserveQuota() bool {
 		return false
 	}
 	f.c.grant, f.c.granted = grant, true
-	if limit := max(0, grant.Bytes-overhead); limit < f.found {
-		f.read(limit)
+	limit := max(0, grant.Bytes-overhead)
+	f.cut = limit < f.found || f.capped && f.anyShort()
+	// Topic rules cut later, and can only choose among the partitions that were read.
+	ruleMayCut := f.c.turns.wasCut && f.c.quotas().HasFetchTopicLimits() && f.anyShort()
+	if f.cut || ruleMayCut {
+		f.readByTurn(min(limit, f.maxBytes))
 	}
 	return true
+}
+
+func (f *fetchCall) anyShort() bool {
+	for i := range f.partitions {
+		if f.partitions[i].short {
+			return true
+		}
+	}
+	return false
 }
 
 // empty returns a response without topics. The session, if any, stays open.
@@ -332,11 +358,15 @@ func (f *fetchCall) isIdle(fp *fetchPartition) bool {
 	if _, derived := fp.log.(offsetsPartition); derived {
 		return false // a reload of the coordinator replaces it without notice
 	}
-	end := fp.offsets.highWatermark
+	return fp.err == nil && fp.records == nil && fp.Offset >= f.end(fp)
+}
+
+// end returns the offset up to which the last read of a partition could see.
+func (f *fetchCall) end(fp *fetchPartition) int64 {
 	if f.committed {
-		end = fp.offsets.lastStable
+		return fp.offsets.lastStable
 	}
-	return fp.err == nil && fp.records == nil && fp.Offset >= end
+	return fp.offsets.highWatermark
 }
 
 func (f *fetchCall) results() []fetchsession.Position {

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -72,21 +73,37 @@ func (c *call) wakeAt(deadline time.Time, t bucket.Throttle) time.Time {
 // chargeTopics trims the records to the balances of their topic rules and charges
 // them. It throttles the fetch only if all of its topics are then in debt.
 func (f *fetchCall) chargeTopics() {
-	quotas := f.c.quotas()
-	if !quotas.HasFetchTopicLimits() {
+	if !f.c.quotas().HasFetchTopicLimits() {
 		return
 	}
-	for i := range f.partitions {
-		fp := &f.partitions[i]
-		trim := func(limit int) int { return f.trim(fp, limit) }
-		if fp.records != nil && !quotas.FetchTopic(fp.name, fp.records.Size(), f.c.fetchTime, trim) {
-			fp.skipped = true
-			trim(0)
+	if f.order == nil && f.c.turns.active() {
+		f.orderByTurn()
+	}
+	for _, fp := range f.order {
+		f.chargeTopic(fp)
+	}
+	if n := len(f.partitions); f.order == nil && n > 0 {
+		// No turns are known. Unlike a shuffle, this costs nothing if no rule cuts.
+		first := rand.IntN(n)
+		for i := range n {
+			f.chargeTopic(&f.partitions[(first+i)%n])
+		}
+		if f.cut {
+			f.orderByTurn()
 		}
 	}
 	if t, all := f.skipTopicsInDebt(); all {
 		f.c.throttle = t
 	}
+}
+
+func (f *fetchCall) chargeTopic(fp *fetchPartition) {
+	trim := func(limit int) int { return f.trim(fp, limit) }
+	if fp.records != nil && !f.c.quotas().FetchTopic(fp.name, fp.records.Size(), f.c.fetchTime, trim) {
+		fp.skipped = true
+		trim(0)
+	}
+	f.cut = f.cut || fp.skipped
 }
 
 // trim reduces a partition's records to limit bytes and returns their size. The first
@@ -102,6 +119,8 @@ func (f *fetchCall) trim(fp *fetchPartition, limit int) int {
 	if fp.err = f.readOne(fp, limit); fp.err != nil {
 		fp.offsets = unknownOffsets
 	}
+	f.cut = true
+	fp.short = false // it has used up what its rule allows
 	size, f.found = f.found, f.found+others
 	return size
 }

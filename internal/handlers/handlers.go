@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"iter"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -132,6 +133,7 @@ type Handlers struct {
 	subjectLog     limit.LogLimiter
 	responseSlots  *semaphore.Weighted // limits concurrent work on large responses
 	fetchSlots     *semaphore.Weighted // separate, so that fetches do not queue behind admin requests
+	fetchTurns     atomic.Int64        // see maxBrokerTurns
 	log            *zap.Logger
 	audit          *zap.Logger
 	metrics        *metrics

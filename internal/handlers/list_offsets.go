@@ -21,7 +21,7 @@ var timestampMinVersion = map[int64]int16{
 // ListOffsets (key 2, KIP-79, KIP-98, KIP-320, KIP-734): v1-11, flexible from v6.
 //
 // Differs from Kafka: the replica ID is ignored, and there is no tiered storage. The batches
-// that a lookup by time reads are charged to the fetch limits.
+// that a lookup by time reads are limited to the fetch rates, apart from fetches.
 func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*message.ListOffsetsResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.ListOffsetsTopic) bool { return len(t.Partitions) == 0 })
 	duplicates := duplicatePartitions(req)
@@ -94,13 +94,14 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 		return partition.NoOffset, err
 	}
 	var found storage.TimeOffset
-	ctx, searched := c.ctx, 0
+	var searched storage.Searched
+	ctx := c.ctx
 	if isSearch(*p) {
 		ctx = storage.CountSearched(ctx, &searched)
 	}
 	c.yield(func() { found, err = log.ListOffset(ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
-	if searched > 0 {
-		c.throttle = bucket.Larger(c.throttle, c.quotas().ChargeSearch(t.Name, searched, time.Now()))
+	if searched.Bytes > 0 {
+		c.throttle = bucket.Larger(c.throttle, c.quotas().ChargeSearch(t.Name, searched.Bytes, time.Now()))
 	}
 	return found, err
 }

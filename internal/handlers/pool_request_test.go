@@ -161,7 +161,7 @@ func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
 	}
 }
 
-func TestLookupsByTimeCountAsFetched(t *testing.T) {
+func TestLookupsByTimeAreLimited(t *testing.T) {
 	const size = 100_000 // one second of each limit
 	budget := policy.Budget{Fetch: size}
 	lookup := func(topic string, ts int64) *message.ListOffsetsRequest {
@@ -175,12 +175,12 @@ func TestLookupsByTimeCountAsFetched(t *testing.T) {
 			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: budget}}})
 		},
 	} {
-		for ts, reconnect := range map[int64]bool{0: false, 1: true, -3: true} {
+		for ts, reconnect := range map[int64]bool{2: false, 3: true} {
 			t.Run(fmt.Sprint(name, " ", ts), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					r := newFixture(t, withKafkaModel)
 					for _, topic := range []string{"logs", "orders"} {
-						r.connect(plainListener).produce(13, "", r.topic(topic, 1).ID, sized(size))
+						r.appendTo(progressLog{r.topic(topic, 1), 0, size}, 3)
 					}
 					limit(r)
 					times := r.flood(kafka.KeyListOffsets, 7, lookup("logs", ts), reconnect, func() {

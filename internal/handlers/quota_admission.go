@@ -20,7 +20,7 @@ import (
 type admission struct {
 	clientID                   string // only a prefix if the ID is long
 	request, produce, mutation bool
-	poolWork, search           bool
+	poolWork                   bool
 }
 
 // once sets a flag and reports whether it was unset.
@@ -111,22 +111,19 @@ func (c *call) admitToTopics(req *message.ProduceRequest) error {
 	return nil
 }
 
-// admitToSearch waits for the fetch limits before a connection first looks up a time in a
-// topic. Other lookups read no records, and must not wait for the debt of consumers.
+// admitToSearch waits until the client has paid for its earlier lookups by time. Other lookups
+// read no records, and never wait.
 func (c *call) admitToSearch(topics []message.ListOffsetsTopic) error {
-	for i := range topics {
-		name := topics[i].Name
-		if !slices.ContainsFunc(topics[i].Partitions, isSearch) || !c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(name)) {
-			continue
+	var names []string
+	for _, t := range topics {
+		if slices.ContainsFunc(t.Partitions, isSearch) && c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
+			names = append(names, t.Name)
 		}
-		now := time.Now()
-		m := c.quotas().JoinSearch(name, now)
-		if once(&c.admission.search) {
-			m = quota.LongerMute(m, c.quotas().Join(model.Fetch, 0, now), now)
-		}
-		if m == nil {
-			continue
-		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	if m := c.quotas().BeginSearch(names, time.Now()); m != nil {
 		if err := c.awaitMute(c.pauseMembers(m)); err != nil {
 			return fmt.Errorf("wait for a fetch limit: %w", err)
 		}

@@ -20,10 +20,12 @@ func batch(values ...string) record.Batch {
 }
 
 // sized returns a batch of at most, and close to, n bytes.
-func sized(n int) record.Batch {
+func sized(n int) record.Batch { return sizedAt(n, time.Now().UnixMilli()) }
+
+func sizedAt(n int, timestamp int64) record.Batch {
 	value := make([]byte, n)
 	for {
-		b := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, value).Batch()
+		b := record.NewBuilder(record.None).Add(timestamp, nil, value).Batch()
 		if len(b) <= n {
 			return b
 		}

@@ -96,6 +96,7 @@ func (s *session) Sent(work time.Duration) {
 // connection.
 func (s *session) End() {
 	s.closeShareSessions(0)
+	s.turns.forget()
 	s.holding.Load().Close()
 	if work := s.deferred.Load(); work > 0 && s.client != nil {
 		s.client.Work(time.Duration(work), time.Now())

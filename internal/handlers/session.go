@@ -52,6 +52,7 @@ type session struct {
 	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
 	shareSessions []boundShareSession // least recently used first
+	turns         fetchTurns
 }
 
 // login is the result of authentication by SASL or client certificate.
@@ -74,6 +75,7 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 		host = c.Remote.String()
 	}
 	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
+	s.turns.inBroker = &h.fetchTurns
 	s.activity.Since = time.Now()
 	s.conn.TLS = nil // frees several KiB per connection
 	if s.identity, err = h.identify(c); err != nil {

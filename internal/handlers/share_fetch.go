@@ -44,7 +44,11 @@ func (h *Handlers) shareFetch(c *call, req *message.ShareFetchRequest) (*message
 	}
 	if req.ShareSessionEpoch != share.CloseEpoch && req.MaxRecords > 0 {
 		f.resolve(keys, listed)
+		if c.turns.active() {
+			f.orderByTurn()
+		}
 		err = f.await()
+		f.endTurns()
 	}
 	if err == nil {
 		err = c.commitShare(f.session)
@@ -72,6 +76,7 @@ type shareFetchCall struct {
 
 	partitions []sharePartition
 	positions  []*share.Position // of partitions
+	cut        bool              // a rate limit has kept records out of the response
 
 	miss    storage.Miss      // what to do about records that are only in the object store
 	loading []<-chan struct{} // downloads that the last scan is missing
@@ -84,6 +89,7 @@ type sharePartition struct {
 	log      *partition.Partition // nil if the lookup failed
 	offsets  storage.Offsets
 	skipped  bool        // a topic rule is in debt
+	short    bool        // the response had no space for all of scan
 	scan     *share.Scan // nil if there is nothing to read
 	records  storage.Records
 	acquired []share.Range

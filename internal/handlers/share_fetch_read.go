@@ -147,13 +147,16 @@ func (f *shareFetchCall) acquire(found int) (done bool, err error) {
 		return true, nil
 	}
 	c.grant, c.granted = grant, true
+	f.cut = grant.Bytes < found+overhead
 	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == acquireRecords,
 		RangeSize: int64(f.req.BatchSize), Bytes: min(grant.Bytes-overhead, f.maxBytes()), AtLeast1: true}
 	for i := range f.partitions {
 		p := &f.partitions[i]
+		f.cut = f.cut || p.skipped
 		if p.scan == nil {
 			continue
 		}
+		p.short = left.Bytes < p.scan.Bytes
 		a, err := f.acquireOne(p, left)
 		if err != nil {
 			return false, err
@@ -172,11 +175,14 @@ func (f *shareFetchCall) acquire(found int) (done bool, err error) {
 
 // acquireOne locks records within the balance of the topic's rules, and charges those.
 func (f *shareFetchCall) acquireOne(p *sharePartition, limits share.Limits) (a share.Acquired, err error) {
-	f.c.quotas().FetchTopic(p.name, max(0, min(p.scan.Bytes, limits.Bytes)), f.c.fetchTime, func(granted int) int {
+	want := max(0, min(p.scan.Bytes, limits.Bytes))
+	limits.Bytes = 0
+	f.c.quotas().FetchTopic(p.name, want, f.c.fetchTime, func(granted int) int {
 		limits.Bytes = granted
 		a, err = f.session.Acquire(f.c.groupContext(), time.Now(), p.Key, p.scan, limits)
 		return a.Size
 	})
+	f.cut = f.cut || limits.Bytes < want
 	return a, err
 }
 

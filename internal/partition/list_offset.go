@@ -41,11 +41,8 @@ func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp
 		return p.earliest()
 	case LatestTiered, EarliestPendingUpload: // there is no tiered storage
 		return NoOffset, nil
-	case MaxTimestamp:
-		found, err = p.log.MaxTimestamp(ctx)
-	default:
-		found, err = p.log.OffsetFor(ctx, timestamp)
 	}
+	found, err = p.search(ctx, timestamp, o)
 	if err != nil || found.Offset < 0 || found.Offset >= end {
 		return NoOffset, err
 	}

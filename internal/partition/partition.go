@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"sync/atomic"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -17,6 +18,8 @@ type Partition struct {
 	log     storage.Log
 	holding *tenant.Holding // of the topic
 	traffic *topicTraffic
+
+	times atomic.Pointer[knownTimes] // nil until the first lookup by time
 }
 
 // TopicID returns the ID of the partition's topic.

@@ -30,6 +30,9 @@ type Client struct {
 	rejected    *PoolFullError
 	isStatus    bool
 
+	hasSearched   bool // a search was charged
+	repeatsSearch bool // that was before the current request
+
 	user, clientID string
 	mu             sync.Mutex // serializes bind
 }

@@ -47,7 +47,7 @@
 //
 // A produce calls JoinTopic and ChargeTopic per topic, and then Charge and Work. A
 // pool or topic rule in debt throttles a connection only for what it takes beyond an equal
-// part; see equal_part.go.
+// part; see equal_part.go. Lookups by time have balances of their own; see search.go.
 //
 // # Cluster scope
 //
@@ -61,5 +61,5 @@
 // The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and Client.mu
 // each come before Enforcer.mu, and that before the locks in packages bucket and usage.
 // A charge takes Enforcer.mu only after the generation changes, and equalParts.mu, which
-// comes last, only in debt.
+// comes last, only in debt. searchBalances.mu comes after Enforcer.mu.
 package quota

@@ -30,6 +30,7 @@ type Enforcer struct {
 	clock         bucket.Clock
 	meters        [model.Kinds]*bucket.Meter
 	accept        acceptLimiter
+	searches      searchBalances
 	lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	warned        sync.Once    // that overrides are not persisted
 	exemptNanos   atomic.Int64 // request time exempt from quotas
@@ -118,6 +119,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			e.shared.sample(at)
 			sustained.sample(now)
 			e.sweep(at)
+			e.searches.sweep(at)
 			n++
 		case <-e.shared.policyChanged:
 			rebalance.Reset(0)

@@ -60,10 +60,6 @@ func (c *Client) MustJoinTopic(topic string) bool {
 // JoinTopic is Join for the rules of a topic that the connection is about to produce to.
 // It joins each rule once.
 func (c *Client) JoinTopic(topic string, size int, now time.Time) *Mute {
-	return c.joinTopic(model.Produce, topic, size, now)
-}
-
-func (c *Client) joinTopic(k model.Kind, topic string, size int, now time.Time) *Mute {
 	if c.rejected != nil {
 		return nil
 	}
@@ -71,7 +67,7 @@ func (c *Client) joinTopic(k model.Kind, topic string, size int, now time.Time) 
 		c.joined = map[*sharedLimit]bool{}
 	}
 	var unjoined []*sharedLimit
-	for _, l := range c.topicLimits(k, topic) {
+	for _, l := range c.topicLimits(model.Produce, topic) {
 		if !c.joined[l] {
 			c.joined[l] = true
 			unjoined = append(unjoined, l)

@@ -10,16 +10,12 @@ import (
 // ChargeTopic charges n produced bytes to the rules that match a topic. Call it for
 // each topic of a request, and then Charge for the whole request.
 func (c *Client) ChargeTopic(topic string, n int, now time.Time) bucket.Throttle {
-	return c.chargeTopic(model.Produce, topic, n, now)
-}
-
-func (c *Client) chargeTopic(k model.Kind, topic string, n int, now time.Time) bucket.Throttle {
-	limits := c.topicLimits(k, topic)
+	limits := c.topicLimits(model.Produce, topic)
 	if len(limits) == 0 {
 		return bucket.Throttle{}
 	}
 	t, excess := c.chargeAll(limits, n, c.clock.Ticks(now))
-	c.noteTopic(k, limits, excess)
+	c.noteTopic(model.Produce, limits, excess)
 	return t
 }
 
@@ -110,7 +106,7 @@ func (c *Client) sharedFetch() *sharedFetch {
 
 func (f *sharedFetch) slot(l *sharedLimit) *bucket.Slot {
 	if f.slots[l] == nil {
-		f.slots[l] = &bucket.Slot{}
+		f.slots[l] = &bucket.Slot{Firm: true}
 	}
 	return f.slots[l]
 }

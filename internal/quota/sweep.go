@@ -72,6 +72,7 @@ func (e *Enforcer) dropBuckets(a *account) {
 	for k, b := range a.buckets {
 		if b != nil {
 			b.LeaveLevel()
+			e.searches.drop(b)
 			e.meters[k].Buckets--
 		}
 	}

@@ -149,6 +149,10 @@ type Log interface {
 	// there is none, all fields are -1.
 	MaxTimestamp(ctx context.Context) (TimeOffset, error)
 
+	// Rewrites returns a number that rises when compaction replaces batches. The results of
+	// lookups change only with it or with the offsets. It does no I/O.
+	Rewrites() uint64
+
 	// Epochs returns the leader epoch history from the log start offset on. Its
 	// last entry is the current epoch, even if the log is empty.
 	Epochs() (Epochs, error)

@@ -8,16 +8,29 @@ import (
 
 type searchedKey struct{}
 
+// Searched describes the batches that a lookup has read.
+type Searched struct {
+	Bytes      int
+	LastSize   int   // of the batch that was read last
+	LastOffset int64 // base offset of that batch
+}
+
 // CountSearched returns a context for one call of Log.OffsetFor or Log.MaxTimestamp, which
-// adds the size of each batch that it reads to *bytes.
-func CountSearched(ctx context.Context, bytes *int) context.Context {
-	return context.WithValue(ctx, searchedKey{}, bytes)
+// adds each batch that it reads to s.
+func CountSearched(ctx context.Context, s *Searched) context.Context {
+	return context.WithValue(ctx, searchedKey{}, s)
+}
+
+// SearchedIn returns the argument of CountSearched, or nil.
+func SearchedIn(ctx context.Context) *Searched {
+	s, _ := ctx.Value(searchedKey{}).(*Searched)
+	return s
 }
 
 // NoteSearched is how a Log reports such a batch.
 func NoteSearched(ctx context.Context, b record.Batch) {
-	if bytes, ok := ctx.Value(searchedKey{}).(*int); ok {
-		*bytes += len(b)
+	if s := SearchedIn(ctx); s != nil {
+		*s = Searched{Bytes: s.Bytes + len(b), LastSize: len(b), LastOffset: b.BaseOffset()}
 	}
 }
 

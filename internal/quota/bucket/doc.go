@@ -30,7 +30,8 @@
 // a time slot long enough to earn one batch, and may fetch until it is used up.
 // Consumers therefore return one at a time and find credit. An unused slot becomes
 // credit for the following ones. The announced throttle is the wait for the slot,
-// in steps of at most 5 s, and never less than the debt.
+// in steps of at most 5 s, and never less than the debt. See Slot.Firm for a
+// connection under several limits.
 //
 //	credit   ...debt|   slot of A   |   slot of B   |   slot of A   |
 //	fetch                     A               B               A

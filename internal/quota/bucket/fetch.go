@@ -19,6 +19,8 @@ type Claim struct {
 	// expected to be larger, so that fetches arriving during the read already see the
 	// debt.
 	Reserved int
+
+	opensSlot bool // the slot was unused
 }
 
 // Held reports whether the claim must be settled.
@@ -41,6 +43,7 @@ func (b *Bucket) Take(slot *Slot, want int, now int64) (Claim, Throttle) {
 		g := b.grant(slot, lim, want, -debt, now)
 		if b.zeroAt.CompareAndSwap(zeroAt, zero+lim.cost(g.Reserved)) {
 			b.schedule.excess.Add(int64(g.Reserved - g.Granted))
+			g.opensSlot = slot.unused
 			slot.unused = false
 			slot.taken += lim.cost(g.Granted)
 			return g, Throttle{}
@@ -57,6 +60,9 @@ func (b *Bucket) fetchDebt(slot *Slot, lim *rateLimit, zero, now int64) (debt in
 		// A consumer that fetches back to back always holds a reservation. Ignore
 		// those, so that it cannot starve a fetch whose slot has started.
 		debt -= lim.cost(int(b.schedule.excess.Load()))
+		if slot.Firm {
+			return debt, false
+		}
 	}
 	return debt, debt >= Millisecond || slot.early(lim, now) && -debt < lim.burst
 }
@@ -96,6 +102,7 @@ func (g Claim) Settle(slot *Slot, used int, now int64) Throttle {
 	}
 	zero := b.add(lim, lim.cost(used)-lim.cost(g.Reserved), now)
 	if used == 0 {
+		slot.unused = g.opensSlot // another limit may have stopped the fetch
 		return Throttle{}
 	}
 	b.count(1, 0)

@@ -33,6 +33,11 @@ type fetchSchedule struct {
 
 // Slot is one connection's slot and its usage.
 type Slot struct {
+	// Firm lets a slot that has started be used even in debt. A connection under several limits
+	// misses its slot in one while it waits for another, and might never find all out of debt.
+	// The rate holds because each slot starts after the debt that exists when it is assigned.
+	Firm bool
+
 	limitID    uint64 // the slot is void under any other limit
 	start, end int64  // ticks
 	unused     bool   // nothing has been taken in this slot yet

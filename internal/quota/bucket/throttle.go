@@ -47,3 +47,14 @@ func Larger(byQuota, byRequest Throttle) Throttle {
 	}
 	return byRequest
 }
+
+// ThrottleFor returns a throttle for a debt that the caller keeps outside the bucket. It follows
+// changes of the limit and appears in the statistics like any other.
+func (b *Bucket) ThrottleFor(seconds float64, now int64) Throttle {
+	wait := int64(min(seconds, ToSeconds(MaxDebt)) * float64(Second))
+	if wait < Millisecond {
+		return Throttle{}
+	}
+	b.count(1, 0)
+	return b.throttle(b.limit.Load(), now+wait, now)
+}

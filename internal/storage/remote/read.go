@@ -141,17 +141,19 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	if err != nil {
 		return storage.NoTimeOffset, err
 	}
-	best, err := l.archive.MaxTimestamp(ctx)
-	if err != nil {
-		return storage.NoTimeOffset, l.clientError(ctx, err)
-	}
+	best := storage.NoTimeOffset
 	newest := entry{maxTimestamp: best.Timestamp}
 	for _, e := range t.unarchived() {
 		if e.maxTimestamp > newest.maxTimestamp {
 			newest = e
 		}
 	}
-	if newest.block == nil {
+	if l.archive.Reaches(newest.maxTimestamp) {
+		if best, err = l.archive.MaxTimestamp(ctx); err != nil {
+			return storage.NoTimeOffset, l.clientError(ctx, err)
+		}
+	}
+	if newest.maxTimestamp <= best.Timestamp {
 		return best, nil
 	}
 	b, err := l.readBatch(ctx, newest)
@@ -163,6 +165,9 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	}
 	return best, nil
 }
+
+// Rewrites implements storage.Log.
+func (l *Log) Rewrites() uint64 { return l.archive.Rewrites() }
 
 func (l *Log) readBatch(ctx context.Context, e entry) (record.Batch, error) {
 	b := make(record.Batch, e.size)

@@ -77,6 +77,17 @@ func TestAbortedOrOpenRecordDoesNotReplaceCommitted(t *testing.T) {
 	m.wantBatches("ab _ - bb") // the empty batch holds the producer's sequence
 }
 
+func TestCompactionCountsAsRewrite(t *testing.T) {
+	m := newModel(t)
+	m.send(-1, "aa")
+	m.roll()
+	before := m.log.Rewrites()
+	m.clean(0)
+	if got := m.log.Rewrites(); got <= before {
+		t.Errorf("got %d rewrites, want more than %d", got, before)
+	}
+}
+
 // KAFKA-8351
 func TestMarkerStaysWhileItsDataDoes(t *testing.T) {
 	m := newModel(t)

@@ -29,6 +29,7 @@ type Log struct {
 	offsetsKnown    atomic.Bool
 	serving         atomic.Bool // loaded, with offsets published
 	start, end, hw  atomic.Int64
+	rewrites        atomic.Uint64
 	firstUnstable   atomic.Int64                   // see producer.State.Advance
 	checkpointedTo  atomic.Int64                   // the recovery point in the last checkpoint of this process
 	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded

@@ -57,6 +57,9 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	})
 }
 
+// Rewrites implements storage.Log.
+func (l *Log) Rewrites() uint64 { return l.rewrites.Load() }
+
 // search runs a lookup and retries it if a segment is deleted concurrently.
 func (l *Log) search(ctx context.Context, lookup func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
 	if err := l.ready(); err != nil {

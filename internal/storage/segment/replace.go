@@ -128,6 +128,7 @@ func (l *Log) replaceSegments(seg *segment) {
 	from := slices.IndexFunc(list, func(s *segment) bool { return s.base >= seg.base })
 	to := slices.IndexFunc(list, func(s *segment) bool { return s.base >= seg.next.Load() })
 	l.setSegments(slices.Concat(list[:from], []*segment{seg}, list[to:]))
+	l.rewrites.Add(1)
 	l.mu.Unlock()
 	for _, old := range list[from:to] {
 		old.retire()

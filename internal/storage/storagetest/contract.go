@@ -225,18 +225,20 @@ func testSearchesAreCounted(f *fixture) {
 		f.commit(batch("ab"))
 	}
 	expect := func(when string) {
-		searched := 0
+		var searched storage.Searched
 		_, err := f.log.OffsetFor(storage.CountSearched(f.Context(), &searched), 0)
 		f.must(err)
-		equal(f, "bytes that a lookup reads "+when, searched, len(batch("ab")))
+		equal(f, "bytes that a lookup reads "+when, searched.Bytes, len(batch("ab")))
 		_, err = f.log.MaxTimestamp(storage.CountSearched(f.Context(), &searched))
 		f.must(err)
-		equal(f, "bytes that two lookups read "+when, searched, 2*len(batch("ab")))
+		equal(f, "bytes that two lookups read "+when, searched.Bytes, 2*len(batch("ab")))
 	}
 	expect("after a write")
 	_, err := f.log.DeleteRecords(f.Context(), 1) // makes a remote log write a segment
 	f.must(err)
 	expect("after a deletion")
+	f.commit(batch("cd"))
+	expect("after a newer write")
 }
 
 func testDeleteRecords(f *fixture) {

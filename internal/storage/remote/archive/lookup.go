@@ -22,11 +22,7 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	best := storage.NoTimeOffset
 	err := l.query(ctx, func(m *manifest) (err error) {
-		var newest int64
-		for _, s := range m.segments {
-			newest = max(newest, s.maxTimestamp)
-		}
-		best, err = l.firstSince(ctx, m, newest)
+		best, err = l.firstSince(ctx, m, m.newest())
 		if err != nil || best.Offset >= 0 {
 			return err
 		}
@@ -39,6 +35,20 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 		})
 	})
 	return best, err
+}
+
+// Reaches reports whether an archived record may have a timestamp of at least ts. It does no I/O.
+func (l *Log) Reaches(ts int64) bool { return l.current.Load().newest() >= ts }
+
+// Rewrites is storage.Log.Rewrites.
+func (l *Log) Rewrites() uint64 { return l.current.Load().rewrites }
+
+// newest returns the largest timestamp, including those of deleted records, and at least 0.
+func (m *manifest) newest() (ts int64) {
+	for _, s := range m.segments {
+		ts = max(ts, s.maxTimestamp)
+	}
+	return ts
 }
 
 func (l *Log) firstSince(ctx context.Context, m *manifest, since int64) (storage.TimeOffset, error) {

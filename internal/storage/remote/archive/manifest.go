@@ -29,6 +29,7 @@ type manifest struct {
 	validatedEpoch int64  // see Origin
 	progress       compact.Progress
 	segments       []segment
+	rewrites       uint64 // by compaction since the log was opened; not stored
 }
 
 // segment describes the object that holds the offsets [base, next).

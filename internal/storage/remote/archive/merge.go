@@ -167,6 +167,7 @@ func (l *Log) replace(ctx context.Context, old []segment, reason rewrite, conten
 		m.segments = slices.Concat(m.segments[:len(m.segments)-len(rest)], []segment{w.segment}, rest[len(old):])
 		if reason == byCompaction {
 			m.Compacted = max(m.Compacted, w.next)
+			m.rewrites++
 		}
 		return nil
 	})

@@ -99,6 +99,15 @@ func TestCompactionStopsAtOpenTransaction(t *testing.T) {
 	})
 }
 
+func TestCompactionCountsAsRewrite(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.configure(func(c *storage.Config) { c.Compact = true })
+		f.checkpoint(keyed("a", "1").Batch(), keyed("a", "2").Batch())
+		sleep(time.Minute)
+		equal(t, "rewrites", f.log.Rewrites(), 1)
+	})
+}
+
 // failWrite gives the nth PUT or publish an outcome. With crash, all later ones fail.
 func (f *fixture) failWrite(n int64, outcome fault.Outcome, crash bool) (reached func() bool) {
 	var writes atomic.Int64
