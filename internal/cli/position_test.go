@@ -2,12 +2,14 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/test/harness"
 )
 
 // produceAged writes a record of each age to a partition.
@@ -50,6 +52,36 @@ func TestPositionOutsideAPartition(t *testing.T) {
 	b.want("topic consume t --follow --max-records 1 --from 0", `^48h`, before)
 	b.wantError(fmt.Sprint("topic consume t --follow --from ", at.Unix()), exit.Usage, "looks like a Unix time")
 	b.wantWithout("topic consume t --group g --from 0", "before the start")
+}
+
+func TestCommandsLookUpOnlyWhatTheyNeed(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.must("topic create t --partitions 3")
+	for p := range int32(3) {
+		b.produceAged("t", p, 5*time.Hour, 3*time.Hour, time.Minute)
+	}
+	b.must("topic alter t --yes --config retention.ms=2h") // the active segment keeps the older records
+	fetched := func() (bytes float64) {
+		for series, value := range harness.Metrics(t, b.http) {
+			if strings.HasPrefix(series, "kaasd_client_bytes_total{") && strings.Contains(series, `direction="fetch"`) {
+				bytes += value
+			}
+		}
+		return bytes
+	}
+	searchedBy := func(command string) float64 {
+		before := fetched()
+		b.must(command)
+		return fetched() - before
+	}
+	all, one := searchedBy("topic trim t --to 1h --dry-run"), searchedBy("topic trim t --partition 1 --to 1h --dry-run")
+	if one == 0 || all != 3*one {
+		t.Errorf("got %v bytes searched for one partition and %v for three, want a third", one, all)
+	}
+	if got := searchedBy("topic alter t --config retention.ms=4h --dry-run"); got != 0 {
+		t.Errorf("got %v bytes searched for a longer retention, want 0", got)
+	}
 }
 
 func TestTrimWarnsOfAnOpenTransaction(t *testing.T) {

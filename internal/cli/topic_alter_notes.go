@@ -46,7 +46,10 @@ func (t *topicAlter) noteEffects(ctx context.Context, cluster *client.Cluster, n
 	}
 	limit := func(key string) (int64, bool) {
 		n, err := strconv.ParseInt(value(key), 10, 64)
-		isNew := next[key] != "" || starts("delete")
+		old, oldErr := strconv.ParseInt(client.FindConfig(configs, key).Value, 10, 64)
+		keepsMore := oldErr == nil && old >= 0 && n >= old
+		isNew := next[key] != "" && !keepsMore
+		isNew = isNew || starts("delete")
 		return n, err == nil && n >= 0 && isNew && strings.Contains(value("cleanup.policy"), "delete")
 	}
 	if millis, ok := limit("retention.ms"); ok {

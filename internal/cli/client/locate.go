@@ -1,9 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
@@ -55,11 +60,14 @@ func (c *Cluster) LocateTime(ctx context.Context, millis int64, partitions []Par
 	if len(partitions) == 0 {
 		return nil, nil
 	}
-	found, listErr := c.admin().ListOffsetsAfterMilli(ctx, millis, partitions[0].Topic)
+	found, listErr := c.listOffsetsAt(ctx, millis, partitions)
 	for _, p := range partitions {
 		offset, err := c.listed(p, found, listErr)
 		if err != nil {
 			return nil, err
+		}
+		if offset < 0 { // no record is that recent
+			offset = p.End
 		}
 		l := p.At(offset)
 		l.BeyondEnd = p.Start < p.End && offset >= p.End
@@ -68,6 +76,31 @@ func (c *Cluster) LocateTime(ctx context.Context, millis int64, partitions []Par
 		locations = append(locations, l)
 	}
 	return locations, nil
+}
+
+// listOffsetsAt looks up a time in partitions of one topic. kadm would ask for all of the topic's
+// partitions, and the broker reads a batch for each. The result may be partial after an error.
+func (c *Cluster) listOffsetsAt(ctx context.Context, millis int64, partitions []Partition) (_ kadm.ListedOffsets, err error) {
+	topic := kmsg.ListOffsetsRequestTopic{Topic: partitions[0].Topic}
+	for _, p := range partitions {
+		topic.Partitions = append(topic.Partitions,
+			kmsg.ListOffsetsRequestTopicPartition{Partition: p.Index, CurrentLeaderEpoch: -1, Timestamp: millis})
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = append(req.Topics, topic)
+	found := map[int32]kadm.ListedOffset{}
+	for _, shard := range c.Client.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			err = cmp.Or(err, shard.Err)
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				found[p.Partition] = kadm.ListedOffset{Offset: p.Offset, Timestamp: p.Timestamp, Err: kerr.ErrorForCode(p.ErrorCode)}
+			}
+		}
+	}
+	return kadm.ListedOffsets{topic.Topic: found}, err
 }
 
 // MistakenTime returns the time that an offset outside p probably stands for: seconds, milliseconds,
