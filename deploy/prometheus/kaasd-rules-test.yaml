@@ -145,6 +145,43 @@ tests:
               summary: kaasd on b cannot reload its quota policy file
               description: The last valid policy remains active. See /v1/status or the log for the error.
               runbook: docs/alerts.md#kaasdquotapolicyreloadfailing
+  - name: tenant file
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_tenants_file_last_reload_successful{instance="a"}', values: '1x5 0x30'}
+      - {series: 'kaasd_tenants_file_last_reload_successful{instance="b"}', values: '1x30'}
+      - {series: 'kaasd_tenants_file_pending{instance="a",tenant="shop",cause="takeover"}', values: '1x30'}
+      - {series: 'kaasd_tenants_file_pending{instance="b",tenant="shop",cause="takeover"}', values: '1x30'}
+      - {series: 'kaasd_tenants_file_pending{instance="a",tenant="ads",cause="removed"}', values: '1x30'}
+      - {series: 'kaasd_tenants_file_pending{instance="a",tenant="web",cause="waiting"}', values: '1x30'}
+      - {series: 'kaasd_tenants_file_pending{instance="a",tenant="crm",cause="waiting"}', values: '_x12 1x5'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: KaasdTenantFileReloadFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a cannot reload its tenant file
+              description: The tenants stay as they are, but a restart would fail. Run kaasd config validate.
+              runbook: docs/alerts.md#kaasdtenantfilereloadfailing
+      - eval_time: 15m
+        alertname: KaasdTenantFilePending
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, cause: takeover}
+            exp_annotations:
+              summary: The tenant file's change of shop is pending (takeover)
+              description: kaasd tenant list gives the details. To finish, run kaasd tenant apply FILE --only shop with the flags that it names.
+              runbook: docs/alerts.md#kaasdtenantfilepending
+          - exp_labels: {severity: warning, tenant: ads, cause: removed}
+            exp_annotations:
+              summary: The tenant file's change of ads is pending (removed)
+              description: kaasd tenant list gives the details. To finish, run kaasd tenant delete ads.
+              runbook: docs/alerts.md#kaasdtenantfilepending
+          - exp_labels: {severity: warning, tenant: web, cause: waiting}
+            exp_annotations:
+              summary: The tenant file's change of web is pending (waiting)
+              description: kaasd tenant list gives the details. The broker applies the change once the cause is gone.
+              runbook: docs/alerts.md#kaasdtenantfilepending
   - name: expiring certificates and failed reloads
     interval: 1m
     input_series:

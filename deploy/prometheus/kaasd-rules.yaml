@@ -51,6 +51,27 @@ groups:
           summary: kaasd on {{ $labels.instance }} cannot reload its quota policy file
           description: The last valid policy remains active. See /v1/status or the log for the error.
           runbook: docs/alerts.md#kaasdquotapolicyreloadfailing
+      - alert: KaasdTenantFileReloadFailing
+        expr: kaasd_tenants_file_last_reload_successful == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot reload its tenant file
+          description: The tenants stay as they are, but a restart would fail. Run kaasd config validate.
+          runbook: docs/alerts.md#kaasdtenantfilereloadfailing
+      - alert: KaasdTenantFilePending
+        expr: max without (instance, pod) (kaasd_tenants_file_pending) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The tenant file's change of {{ $labels.tenant }} is pending ({{ $labels.cause }})
+          description: >-
+            kaasd tenant list gives the details.
+            {{ if eq $labels.cause "removed" }}To finish, run kaasd tenant delete {{ $labels.tenant }}.
+            {{- else if match "takeover|diversion|names" $labels.cause }}To finish, run kaasd tenant apply FILE --only {{ $labels.tenant }}
+            with the flags that it names.
+            {{- else }}The broker applies the change once the cause is gone.{{ end }}
+          runbook: docs/alerts.md#kaasdtenantfilepending
       - alert: KaasdCertificatesReloadFailing
         expr: kaasd_tls_last_reload_successful == 0
         for: 2m

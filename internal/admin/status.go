@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"kaasd/internal/tenant/tenantfile"
 )
 
 // Status is the response of /v1/status.
@@ -22,6 +24,8 @@ type Status struct {
 	HTTPConfig   *HTTPConfig   `json:"http_config,omitempty"`  // only with http.config.file
 	Policy       *PolicyFile   `json:"policy,omitempty"`       // only with quota.policy.file
 	Counts       Counts        `json:"counts"`
+
+	TenantsFile *tenantfile.Status `json:"tenants_file,omitempty"` // only with tenants.file
 }
 
 // StaleQuotaFiles describes each source of quotas whose latest version was rejected.
@@ -34,6 +38,9 @@ func (s *Status) StaleQuotaFiles() (problems []string) {
 	add("credentials", s.Credentials.Error)
 	if s.Policy != nil {
 		add("policy", s.Policy.Error)
+	}
+	if s.TenantsFile != nil {
+		add("tenant", s.TenantsFile.Error)
 	}
 	return problems
 }

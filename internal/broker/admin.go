@@ -74,6 +74,9 @@ func (b *Broker) checks() []admin.Check {
 		first, _, _ := strings.Cut(p.Error, "\n")
 		all = append(all, admin.Check{Name: "quota policy", OK: p.Error == "", Advisory: true, Detail: first})
 	}
+	if s := b.tenantFileStatus(); s != nil {
+		all = append(all, tenantFileCheck(s))
+	}
 	return all
 }
 
@@ -125,6 +128,7 @@ func (b *Broker) status() admin.Status {
 		Credentials: credentialsStatus(b.credentials.Status()),
 		Listeners:   []admin.Listener{},
 		Policy:      b.policyStatus(),
+		TenantsFile: b.tenantFileStatus(),
 	}
 	if b.cfg.Cluster.Enabled() {
 		s.QuotaScope = b.cfg.Quota.Scope

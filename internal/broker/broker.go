@@ -30,6 +30,7 @@ import (
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/txn"
 )
 
@@ -64,6 +65,8 @@ type Broker struct {
 	tenantMetrics *tenant.Collector
 	policy        *policy.File // nil without a quota policy file
 	policySources policySources
+	tenantFile    *tenantfile.Source  // nil without tenants.file
+	tenantApplier *tenantfile.Applier // nil without tenants.file
 	handlers      *handlers.Handlers
 	server        *server.Server
 	admin         *admin.Server
@@ -97,6 +100,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 		return nil, err
 	}
 	if err := b.openCredentials(); err != nil {
+		return nil, err
+	}
+	if err := b.openTenantFile(); err != nil {
 		return nil, err
 	}
 	if err := b.openCertificates(); err != nil {

@@ -12,7 +12,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// CheckFiles loads the credentials, certificates, web config and policy as startup does.
+// CheckFiles loads the credentials, certificates, web config, policy and tenants as startup does.
 // It returns all errors joined and logs warnings. It binds no port, watches no
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
@@ -23,7 +23,7 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
 	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(),
-		b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
+		b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}), b.openTenantFile())
 }
 
 // checkDataDir rejects a data directory of Apache Kafka, of the other mode or of another

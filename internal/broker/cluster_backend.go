@@ -90,6 +90,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	c.openPeerChecks()
 	c.serveViews()
 	c.openTenants()
+	c.serveTenantFile()
 	c.quotas = c.openQuotas()
 	b.openClusterCoordinators(identity.Shards, c.member, c.peers)
 	return nil

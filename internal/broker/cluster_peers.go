@@ -42,6 +42,9 @@ func (c *clusterBackend) peerSubjects() []peercheck.Subject {
 			return peercheck.Conceal(b.saltKey, checksum)
 		},
 	}, {
+		Name: "tenants.file", Advice: "changes of tenants wait until all have the same file", Grace: fileGrace,
+		Value: func() string { return peercheck.Conceal(b.saltKey, b.tenantFile.Checksum()) },
+	}, {
 		Name: "quota overrides", Advice: "with quota.model=user, each broker has its own; repeat them with kaasd quota set, or use quota.model=kafka",
 		Value: b.quotas.LocalOverridesChecksum,
 	}}

@@ -29,7 +29,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.openHandlers(); err != nil {
 		return err
 	}
-	if err := b.openServer(); err != nil {
+	if err := b.openServer(ctx); err != nil {
 		return err
 	}
 	b.registerStateMetrics()
@@ -119,6 +119,7 @@ func (b *Broker) openHandlers() error {
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
 		FilePolicy:    b.filePolicy,
 		Sessions:      b.sessions,
+		TenantFile:    b.tenantApplier,
 		TenantStatus:  b.tenantStatus,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)
@@ -145,7 +146,7 @@ func (b *Broker) authorizer() (auth.Authorizer, error) {
 	return auth.NewStandard(strings.Join(b.cfg.Access.SuperUsers, ";"), b.cfg.Access.AllowEveryoneIfNoACL, current)
 }
 
-func (b *Broker) openServer() error {
+func (b *Broker) openServer(ctx context.Context) error {
 	o := b.cfg.Network.Options
 	o.Listeners, o.Admitter = b.cfg.Listeners, admitter{b.quotas}
 	o.ContainerHost = b.cfg.ContainerHost
@@ -162,6 +163,7 @@ func (b *Broker) openServer() error {
 	}
 	b.server = server.New(o, b.handlers, b.log, b.reg)
 	b.credentials.Subscribe(b.applyCredentials)
+	b.startTenantFile(ctx)
 	if err := b.server.Listen(); err != nil {
 		return &BadSetting{"listeners", fmt.Errorf("listeners: %w", err)}
 	}

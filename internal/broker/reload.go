@@ -28,6 +28,9 @@ func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	if b.policy != nil {
 		results = append(results, b.policy.Reload(t))
 	}
+	if b.tenantFile != nil {
+		results = append(results, b.tenantFile.Reload(t))
+	}
 	if b.advertised != nil {
 		results = append(results, b.advertised.Reload(t))
 	}

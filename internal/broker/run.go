@@ -82,7 +82,7 @@ func (b *Broker) Run(ctx context.Context) error {
 // services lists the services of an open broker in shutdown order.
 func (b *Broker) services() []service {
 	first, last := b.backend.services()
-	return slices.Concat(first, b.controlService(), []service{
+	return slices.Concat(b.tenantFileService(), first, b.controlService(), []service{
 		{"server", b.server.Run},
 		{"fetch sessions", b.handlers.ExpireFetchSessions},
 		{"credentials", b.credentials.Run},

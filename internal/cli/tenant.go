@@ -43,14 +43,17 @@ func newTenantList(a *app) *cobra.Command {
 		Short: "list the tenants and their main limits",
 		Args:  noArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return a.withTenants(c.Context(), kafka, a.listTenants)
+			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+				defer a.warnAboutTenantFile(c.Context(), cluster)
+				return a.listTenants(tenants)
+			})
 		},
 	}
 	addKafkaFlags(c, &kafka)
 	return c
 }
 
-func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
+func (a *app) listTenants(tenants tenantadmin.Tenants) error {
 	if a.json() {
 		return a.printJSON(tenantfile.Document(tenants.Sorted()))
 	}

@@ -26,6 +26,7 @@ type tenantChange struct {
 
 	fileFlags clientFileFlags // of create
 	unset     []string        // of set
+	only      []string        // of apply
 }
 
 func (t *tenantChange) bind(c *cobra.Command) {
@@ -189,6 +190,7 @@ func newTenantApply(a *app) *cobra.Command {
 		RunE:    t.apply,
 	}
 	t.bind(c)
+	c.Flags().StringSliceVar(&t.only, "only", nil, "tenants whose entries to apply (default all)")
 	return c
 }
 
@@ -196,6 +198,12 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 	wanted, err := t.readTenants(args[0])
 	if err != nil {
 		return exit.Wrap(exit.Input, err)
+	}
+	if c.Flags().Changed("only") {
+		wanted, err = onlyEntries(wanted, t.only)
+		if err != nil {
+			return err
+		}
 	}
 	return t.withTenants(c.Context(), t.kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
 		var changes []tenantadmin.Change
@@ -215,7 +223,7 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 				t.note("tenant %s has no passwords yet (add its users with kaasd user add)", change.New.Name)
 			}
 		}
-		if len(tenants) > 0 {
+		if len(tenants) > 0 && len(t.only) == 0 {
 			t.note("kept, although not in the file: %s", strings.Join(slices.Sorted(maps.Keys(tenants)), ", "))
 		}
 		return nil

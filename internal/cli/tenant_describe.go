@@ -29,6 +29,7 @@ func newTenantDescribe(a *app) *cobra.Command {
 		Args:  atMostOne("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+				a.warnAboutTenantFile(c.Context(), cluster, args...)
 				t, err := selectTenant(tenants, args, cluster.User())
 				if err != nil {
 					return err
@@ -60,10 +61,19 @@ func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *st
 	for _, warning := range status.Warnings {
 		a.note("warning: the sums are incomplete: %v", warning)
 	}
+	differences, err := tenantadmin.FileDifferences(ctx, cluster, t.Name)
+	if err != nil {
+		a.note("warning: cannot compare the tenant with the tenant file: %v", err)
+	}
 	if a.json() {
-		return a.printJSON(map[string]any{"tenant": tenantfile.Entry(t), "status": status})
+		result := map[string]any{"tenant": tenantfile.Entry(t), "status": status}
+		if differences != nil {
+			result["file_differences"] = differences
+		}
+		return a.printJSON(result)
 	}
 	a.printTenantStatus(t, status)
+	a.printFileDifferences(differences)
 	return nil
 }
 

@@ -81,6 +81,8 @@ type Broker struct {
 	// CredentialsRequiredFor lists the kinds of login whose user must be in the file
 	// (credentials.required.for).
 	CredentialsRequiredFor []string
+	// TenantsFile declares stored tenants. It is optional and reloaded on change (tenants.file).
+	TenantsFile string
 
 	TLS     TLS
 	Access  Access

@@ -144,6 +144,8 @@ func accessSettings() []Setting {
 			help("if credentials.file is invalid or unreadable at startup, start without its users and quotas instead of exiting"),
 		listSetting("credentials.required.for", func(c *Config) *[]string { return &c.CredentialsRequiredFor }).
 			help("logins whose user must be in credentials.file: certificate, bearer-token, delegation-token"),
+		textSetting("tenants.file", func(c *Config) *string { return &c.TenantsFile }).
+			help("YAML or JSON file of tenants that the broker creates and changes; reloaded on change"),
 		superUsers.inKafka().help("principals that bypass ACLs, such as User:a;User:b"),
 		newSetting("authorizer.class.name", TypeText, func(c *Config) *bool { return &c.Access.Enabled }, parseAuthorizer, nil).
 			inKafka().unset("all requests are allowed").

@@ -74,6 +74,7 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 		if config, set := tenants.Config(key); set {
 			entries = append(entries, tenantEntry(config))
 		}
+		entries = append(entries, c.tenantFileConfig(key)...)
 		if key == stored.SuperUsersConfig {
 			v := metadata.Value{Name: key, Text: strings.Join(tenants.SuperUsers(), ";"), Source: metadata.FromDefault}
 			entries = append(entries, metadata.Entry{Value: v, Property: &superUsersProperty})

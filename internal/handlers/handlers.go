@@ -24,6 +24,7 @@ import (
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/txn"
 )
 
@@ -113,6 +114,8 @@ type Dependencies struct {
 	Sessions iter.Seq2[server.Session, time.Time]
 	// TenantStatus returns the status of a stored tenant on this broker. It may be nil.
 	TenantStatus func(name string) stored.Status
+	// TenantFile is nil without tenants.file.
+	TenantFile *tenantfile.Applier
 	// CloseSessions closes the connections whose sessions match.
 	CloseSessions func(match func(server.Session) bool)
 }

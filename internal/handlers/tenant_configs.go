@@ -97,14 +97,19 @@ func (c *call) checkTenantChange(change stored.Change) error {
 		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s grants access, so changing it needs Alter on the cluster, which %s does not have",
 			stored.ConfigName(change.Name, key), c.principal())
 	}
+	return c.h.checkTenantSettings(change)
+}
+
+// checkTenantSettings applies the rules that depend on this broker's settings and files.
+func (h *Handlers) checkTenantSettings(change stored.Change) error {
 	if change.Next == nil {
-		return nil
+		return h.checkUndeclared(change.Old)
 	}
-	if change.Old == nil && c.h.FilePolicy != nil && c.h.FilePolicy().HasPool(change.Name) {
+	if change.Old == nil && h.FilePolicy != nil && h.FilePolicy().HasPool(change.Name) {
 		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyUsers),
 			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
 	}
-	if _, allowsAll := c.h.Authorizer.(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
+	if _, allowsAll := h.Authorizer.(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
 		return stored.Invalid(stored.ConfigName(change.Name, change.Next.KeyForAuthorizer()),
 			"this needs an authorizer, because without one every client may do everything (set authorizer.class.name on all brokers)")
 	}
@@ -113,14 +118,18 @@ func (c *call) checkTenantChange(change stored.Change) error {
 
 // auditTenants logs a stored edit.
 func (c *call) auditTenants(e stored.Edit) {
+	// The field "tenant" of a member's line would name the wrong one.
+	fields := slices.Clip(slices.DeleteFunc(c.logFields(), func(f zap.Field) bool { return f.Key == "tenant" }))
+	c.h.auditTenantEdit(e, fields)
+}
+
+func (h *Handlers) auditTenantEdit(e stored.Edit, fields []zap.Field) {
 	configsOf := func(t *stored.Tenant) map[string]string {
 		if t == nil {
 			return nil
 		}
 		return t.Configs
 	}
-	// The field "tenant" of a member's line would name the wrong one.
-	fields := slices.Clip(slices.DeleteFunc(c.logFields(), func(f zap.Field) bool { return f.Key == "tenant" }))
 	for _, change := range e.Changes {
 		what := "tenant changed"
 		switch {
@@ -129,10 +138,10 @@ func (c *call) auditTenants(e stored.Edit) {
 		case change.Next == nil:
 			what = "tenant deleted"
 		}
-		c.h.audit.Info(what, append(fields, zap.String("tenant", change.Name),
+		h.audit.Info(what, append(fields, zap.String("tenant", change.Name),
 			zap.Any("old", configsOf(change.Old)), zap.Any("new", configsOf(change.Next)))...)
 	}
 	if e.ChangesTotal() {
-		c.h.audit.Info("broker total changed", append(fields, zap.Any("old", e.Old.Total().Configs), zap.Any("new", e.Next.Total().Configs))...)
+		h.audit.Info("broker total changed", append(fields, zap.Any("old", e.Old.Total().Configs), zap.Any("new", e.Next.Total().Configs))...)
 	}
 }

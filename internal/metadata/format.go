@@ -39,7 +39,11 @@ func formatOf(c Change) storage.Format {
 	case BrokerConfigsSet:
 		return formatOfPolicy(c.Configs, "log.cleanup.policy")
 	case TenantSet:
-		return max(storage.Format3, storage.Format(stored.FormatOf(stored.Keys, c.Configs)))
+		least := storage.Format3
+		if len(c.FromFile) > 0 {
+			least = storage.Format4
+		}
+		return max(least, storage.Format(stored.FormatOf(stored.Keys, c.Configs)))
 	case BrokerTotalSet:
 		return max(storage.Format3, storage.Format(stored.FormatOf(stored.TotalKeys, c.Configs)))
 	case PrefixQuotaSet:

@@ -117,7 +117,8 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	},
 	"TenantSet": func(r *rand.Rand, _ *Image) Change {
 		name := pick(r, []string{"shop", "bank"})
-		return TenantSet{Name: name, Configs: pick(r, []map[string]string{nil, {"users": name}, {"users": name + ".*", "prefix": name + "."}})}
+		keys := []map[string]string{nil, {"users": name}, {"users": name + ".*", "prefix": name + "."}}
+		return TenantSet{Name: name, Configs: pick(r, keys), FromFile: pick(r, keys)}
 	},
 	"BrokerTotalSet": func(r *rand.Rand, _ *Image) Change {
 		return BrokerTotalSet{Configs: pick(r, []map[string]string{nil, {"produce": "1MiB", "mode": "observe"}})}

@@ -10,6 +10,8 @@ import (
 type TenantSet struct {
 	Name    string            `json:"name"`
 	Configs map[string]string `json:"configs"`
+	// FromFile is stored.Tenant.FromFile.
+	FromFile map[string]string `json:"from_file,omitempty"`
 }
 
 // BrokerTotalSet replaces the stored keys of the broker total.
@@ -36,7 +38,12 @@ func (c TenantSet) parse() (*stored.Tenant, error) {
 	if len(c.Configs) == 0 {
 		return nil, nil
 	}
-	return stored.Load(c.Name, c.Configs)
+	t, err := stored.Load(c.Name, c.Configs)
+	if err != nil {
+		return nil, err
+	}
+	t.FromFile = c.FromFile
+	return t, nil
 }
 
 func (c BrokerTotalSet) apply(d *Draft) error {
@@ -56,7 +63,7 @@ func (m *Image) Tenants() *stored.Set { return m.tenants }
 func (m *Image) tenantChanges() []Change {
 	var changes []Change
 	for _, t := range m.tenants.All() {
-		changes = append(changes, TenantSet{Name: t.Name, Configs: t.Configs})
+		changes = append(changes, TenantSet{Name: t.Name, Configs: t.Configs, FromFile: t.FromFile})
 	}
 	if total := m.tenants.Total().Configs; len(total) > 0 {
 		changes = append(changes, BrokerTotalSet{Configs: total})
@@ -82,6 +89,7 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 		set := TenantSet{Name: c.Name}
 		if c.Next != nil {
 			set.Configs = c.Next.Configs
+			set.FromFile = c.Next.FromFile
 		}
 		changes = append(changes, set)
 	}

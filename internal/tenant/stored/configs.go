@@ -192,6 +192,8 @@ func (s *Set) changes(tenants map[string]map[string]string) ([]Change, error) {
 			count--
 		case maps.Equal(c.Old.Configs, c.Next.Configs):
 			continue
+		default:
+			c.Next.FromFile = c.Old.FromFile
 		}
 		changes = append(changes, c)
 	}

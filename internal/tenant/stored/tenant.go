@@ -23,6 +23,8 @@ type Tenant struct {
 
 	tenant.Limits
 	Configs map[string]string // normalized values, by the names in Keys
+	// FromFile holds the keys that were last applied from tenants.file. An Edit keeps them.
+	FromFile map[string]string
 
 	patterns              []pattern // Users without those that another covers
 	restricted, protected index
@@ -41,6 +43,11 @@ type Total struct {
 // which also excludes super users.
 func (t *Tenant) HasUser(user string) bool {
 	return slices.ContainsFunc(t.patterns, func(p pattern) bool { return p.matches(user) })
+}
+
+// SharesUsers reports whether the users keys of two tenants match a common user.
+func (t *Tenant) SharesUsers(other *Tenant) bool {
+	return slices.ContainsFunc(t.patterns, func(p pattern) bool { return slices.ContainsFunc(other.patterns, p.overlaps) })
 }
 
 // IsAdmin reports whether the admins key names a user.

@@ -1,0 +1,125 @@
+package tenantfile
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+	"kaasd/internal/watch"
+)
+
+// maxSourceSize limits tenants.file. It is below MaxSize, because a broker reads it while it serves.
+const maxSourceSize = 8 << 20
+
+// Options holds the settings that decide whether a broker can use a file.
+type Options struct {
+	Path          string   // tenants.file
+	SuperUsers    []string // the user names in super.users
+	HasAuthorizer bool     // authorizer.class.name
+	MemoryLimit   int64    // memory.limit in bytes, of which a reload may take half; 0 is unlimited
+}
+
+// Source is a tenant file that is reloaded when it changes. It is safe for concurrent use.
+type Source struct {
+	*watch.Reloader
+	opts    Options
+	log     *zap.Logger
+	active  atomic.Pointer[version]
+	changed chan struct{} // wakes the Applier
+}
+
+// version is one valid content of the file. It is immutable.
+type version struct {
+	tenants  map[string]*stored.Tenant
+	checksum string // of the keys, so that comments and layout do not count
+}
+
+// Open reads the file. The error names it.
+func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Source, error) {
+	s := &Source{opts: o, log: log.Named("tenants"), changed: make(chan struct{}, 1)}
+	metrics := watch.NewMetrics(reg, "kaasd_tenants_file", "the tenant file")
+	source := watch.Source{Name: "tenant file", File: o.Path, Load: s.load, Metrics: metrics}
+	var err error
+	s.Reloader, err = watch.NewReloader(source, watch.DefaultOptions(), s.log)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Source) load(a watch.Attempt) (changed bool, detail string, err error) {
+	data, err := a.Read(s.opts.Path, maxSourceSize)
+	if err != nil {
+		return false, "", err
+	}
+	next, err := s.opts.parse(data)
+	if err != nil {
+		return false, "", textfile.WithPath(s.opts.Path, err)
+	}
+	defer s.wake() // a reload also retries what is pending
+	if old := s.active.Load(); old != nil && old.checksum == next.checksum {
+		return false, "", nil
+	}
+	s.active.Store(next)
+	s.log.Info("tenant file loaded", zap.String("file", s.opts.Path), zap.String("trigger", string(a.Trigger)),
+		zap.Int("tenants", len(next.tenants)))
+	return true, "", nil
+}
+
+func (s *Source) wake() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (o Options) parse(data []byte) (*version, error) {
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	needed := int64(textfile.CountYAMLValues(text)) * textfile.YAMLValueBytes
+	if o.MemoryLimit > 0 && needed > o.MemoryLimit/2 {
+		return nil, fmt.Errorf("reading the file needs about %d MiB, more than half of memory.limit "+
+			"(shorten the file, or raise memory.limit)", needed>>20)
+	}
+	tenants, err := Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	v := &version{tenants: map[string]*stored.Tenant{}}
+	for _, t := range tenants {
+		if t.NeedsAuthorizer() && !o.HasAuthorizer {
+			return nil, fmt.Errorf("tenant %s needs an authorizer, because without one every client may do everything "+
+				"(set authorizer.class.name=acl)", t.Name)
+		}
+		v.tenants[t.Name] = t
+	}
+	// This finds entries that overlap each other, or that name a super user.
+	empty := stored.NewSet(o.SuperUsers)
+	if _, err := empty.Edit(v.updates(empty).Values()); err != nil {
+		return nil, fmt.Errorf("%s", kafka.MessageOf(err))
+	}
+	hash := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(v.tenants)) {
+		fmt.Fprintf(hash, "%q %q\n", name, v.tenants[name].Declared()) // fmt sorts a map
+	}
+	v.checksum = fmt.Sprintf("%x", hash.Sum(nil))
+	return v, nil
+}
+
+// Checksum identifies the tenants of the active version. It is empty for a nil Source.
+func (s *Source) Checksum() string {
+	if s == nil {
+		return ""
+	}
+	return s.active.Load().checksum
+}

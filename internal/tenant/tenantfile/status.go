@@ -1,0 +1,130 @@
+package tenantfile
+
+import (
+	"encoding/json"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/watch"
+)
+
+// The read-only configs of a broker with a tenant file, returned only when asked for by name.
+const (
+	// StatusConfig has a Status as its value.
+	StatusConfig = stored.ConfigPrefix + "tenants.file"
+	// DifferencesKey is a key of each tenant that the file declares. Its value is a list of Difference.
+	DifferencesKey = "file"
+)
+
+// Cause is why a change is pending.
+type Cause string
+
+// The causes.
+const (
+	Takeover  Cause = "takeover"  // the tenant would get state that exists
+	Diversion Cause = "diversion" // a member's records would go to another topic
+	Names     Cause = "names"     // the prefix or the namespace differs
+	Removed   Cause = "removed"   // the tenant is no longer in the file
+	Rejected  Cause = "rejected"  // the Kafka API would reject the change too
+	Failed    Cause = "failed"    // the change could not be checked or stored
+	Waiting   Cause = "waiting"   // for other brokers
+)
+
+// Pending is a tenant whose change in the file is not applied.
+type Pending struct {
+	Tenant  string `json:"tenant"`
+	Cause   Cause  `json:"cause"`
+	Reason  string `json:"reason"`
+	Command string `json:"command,omitempty"` // finishes the change; without one, the broker does once the cause is gone
+}
+
+func (p Pending) String() string {
+	text := "tenant " + p.Tenant + " is pending: " + p.Reason
+	if p.Command != "" {
+		text += " (if that is intended, run " + p.Command + ")"
+	}
+	return text
+}
+
+// Status is the state of one broker's tenant file. It names all tenants, so it is not for members.
+type Status struct {
+	File        string    `json:"file"`
+	ActiveSince time.Time `json:"in_force_since"`
+	Error       string    `json:"error"`   // of the last reload; empty on success
+	Pending     []Pending `json:"pending"` // sorted by tenant
+	Omitted     int       `json:"omitted_pending,omitempty"`
+}
+
+// Status returns the state of the file.
+func (a *Applier) Status() Status {
+	s := Status{File: a.source.opts.Path, Pending: append([]Pending{}, a.Pending()...)}
+	a.source.Locked(func(reload watch.Status) {
+		s.ActiveSince = reload.ActiveSince.UTC()
+		s.Error = reload.Error
+	})
+	return s
+}
+
+// Encode returns s as JSON that fits into a Kafka string.
+func (s Status) Encode() string {
+	s.Error = shorten(s.Error)
+	for {
+		text, _ := json.Marshal(s) // cannot fail for these types
+		if len(text) < math.MaxInt16 || len(s.Pending) == 0 {
+			return string(text)
+		}
+		keep := len(s.Pending) / 2
+		s.Omitted += len(s.Pending) - keep
+		s.Pending = s.Pending[:keep]
+	}
+}
+
+// Difference is a key whose stored value is not the file's.
+type Difference struct {
+	Key    string `json:"key"`
+	InFile string `json:"in_file"` // empty if the file does not set it
+}
+
+// Differences compares a stored tenant with its entry, if the file declares it. The Applier may be nil.
+func (a *Applier) Differences(t *stored.Tenant) (differences []Difference, isDeclared bool) {
+	if a == nil {
+		return nil, false
+	}
+	entry := a.source.active.Load().tenants[t.Name]
+	if entry == nil {
+		return nil, false
+	}
+	differences = []Difference{}
+	declared := entry.Declared()
+	for _, key := range stored.Keys {
+		value, isSet := declared[key.Name]
+		isManaged := isSet || !key.KeptIfOmitted
+		if isManaged && value != t.Configs[key.Name] {
+			differences = append(differences, Difference{key.Name, shorten(value)})
+		}
+	}
+	return differences, true
+}
+
+// shorten bounds a text so that a few of them fit into a Kafka string, even if JSON escapes every byte.
+func shorten(text string) string {
+	const limit = 700
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "..."
+}
+
+// find returns the entry of a tenant in a sorted list, or the zero value.
+func find(pending []Pending, tenant string) Pending {
+	i, found := slices.BinarySearchFunc(pending, Pending{Tenant: tenant}, byTenant)
+	if !found {
+		return Pending{}
+	}
+	return pending[i]
+}
+
+func byTenant(a, b Pending) int { return strings.Compare(a.Tenant, b.Tenant) }

@@ -1,0 +1,110 @@
+package tenantfile
+
+import (
+	"maps"
+	"slices"
+
+	"kaasd/internal/tenant/stored"
+)
+
+// Update is an entry of the file that is not applied yet.
+type Update struct {
+	Old   *stored.Tenant // nil if the tenant does not exist
+	Entry *stored.Tenant
+}
+
+// Updates are stored in one commit.
+type Updates []Update
+
+// FromFile returns the tenant's FromFile after the update.
+func (u Update) FromFile() map[string]string { return u.Entry.Declared() }
+
+// updates returns the entries that differ from what was last applied, sorted by name.
+func (v *version) updates(current *stored.Set) (all Updates) {
+	for _, name := range slices.Sorted(maps.Keys(v.tenants)) {
+		u := Update{Old: current.Get(name), Entry: v.tenants[name]}
+		if u.Old == nil || !maps.Equal(u.Old.FromFile, u.FromFile()) || u.changedName() != "" {
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// removed returns the tenants that came from the file, and are no longer in it.
+func (v *version) removed(current *stored.Set) (names []string) {
+	for _, t := range current.All() {
+		if len(t.FromFile) > 0 && v.tenants[t.Name] == nil {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// changedName returns the key by which the entry would give the tenant other names, or "".
+func (u Update) changedName() string {
+	switch {
+	case u.Old == nil:
+		return ""
+	case u.Old.Prefix != u.Entry.Prefix:
+		return stored.KeyPrefix
+	case u.Old.Names.Prefix() != u.Entry.Names.Prefix():
+		return stored.KeyNamespace
+	}
+	return ""
+}
+
+// Values returns the keys that the file has changed, as the argument of stored.Set.Edit.
+func (all Updates) Values() map[string]*string {
+	values := map[string]*string{}
+	for _, u := range all {
+		var applied map[string]string
+		if u.Old != nil {
+			applied = u.Old.FromFile
+		}
+		declared := u.FromFile()
+		for _, key := range stored.Keys {
+			last, wasSet := applied[key.Name]
+			value, isSet := declared[key.Name]
+			config := stored.ConfigName(u.Entry.Name, key.Name)
+			switch {
+			case isSet == wasSet && value == last:
+			case value != "":
+				values[config] = &value
+			case isSet || !key.KeptIfOmitted:
+				values[config] = nil
+			}
+		}
+	}
+	return values
+}
+
+func (all Updates) names() (names []string) {
+	for _, u := range all {
+		names = append(names, u.Entry.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// takesUsersOf reports whether the entry names users who are members of other's tenant now.
+func (u Update) takesUsersOf(other Update) bool {
+	return other.Old != nil && !slices.Equal(other.Old.Users, other.Entry.Users) && u.Entry.SharesUsers(other.Old)
+}
+
+// groups splits the updates so that those that exchange users stay together.
+func (all Updates) groups() (groups []Updates) {
+	for _, u := range all {
+		isLinked := func(other Update) bool { return u.takesUsersOf(other) || other.takesUsersOf(u) }
+		var joined Updates
+		unrelated := groups[:0]
+		for _, group := range groups {
+			if slices.ContainsFunc(group, isLinked) {
+				joined = append(joined, group...)
+			} else {
+				unrelated = append(unrelated, group)
+			}
+		}
+		groups = append(unrelated, append(joined, u))
+	}
+	return groups
+}
