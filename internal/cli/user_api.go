@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -155,7 +156,11 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 			return err
 		}
 	}
-	left := leftByUser(ctx, cluster, name)
+	// A member's tokens go with it, so list the rest afterwards unless the caller's login ends.
+	left := sync.OnceValue(func() []string { return leftByUser(ctx, cluster, name) })
+	if cluster.User() == name {
+		left()
+	}
 	result := apiUserResult{Username: name, Action: "removed"}
 	var removed []kafka.ScramMechanism
 	var notFound error
@@ -178,7 +183,7 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 		return notFound
 	}
 	result.Mechanisms = mechanismNames(removed)
-	for _, text := range left {
+	for _, text := range left() {
 		a.note("note: %s", text)
 	}
 	summary := a.recordAPIUser(cluster, result)

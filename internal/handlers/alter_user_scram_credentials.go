@@ -16,7 +16,7 @@ import (
 // AlterUserScramCredentials (key 51, KIP-554): v0, flexible. The broker stores only the
 // keys derived from the salted password. Changes are durable and active before the
 // response is sent, and are written to the audit log. Users who lose their last
-// credential are disconnected.
+// credential are disconnected, and members of a stored tenant also lose their delegation tokens.
 //
 // A credential set through this API overrides the credentials file for its mechanism.
 // Deleting one that exists only in the file is RESOURCE_NOT_FOUND. A successful result has
@@ -53,7 +53,8 @@ type scramEdit struct {
 	user    string
 	deleted []kafka.ScramMechanism
 	set     []kafka.ScramCredential
-	err     error // the first error
+	tokens  []metadata.DelegationToken // that end with the last credential
+	err     error                      // the first error
 }
 
 // scramEdits groups a request by user, in order of first appearance. Deletions precede
@@ -214,7 +215,35 @@ func (c *call) addScrams(d *editor, e *scramEdit) error {
 	for _, credential := range e.set {
 		changes = append(changes, metadata.NewScramCredentialSet(e.user, credential))
 	}
+	e.tokens = c.h.tokensEndedBy(d.Image, e)
+	for _, t := range e.tokens {
+		changes = append(changes, metadata.DelegationTokenRemoved{Digest: t.Digest})
+	}
 	return d.add(changes...)
+}
+
+// tokensEndedBy returns the delegation tokens of a tenant's member if an edit deletes its last
+// credential. The tenant's admin cannot list them, and could not otherwise lock the member out.
+func (h *Handlers) tokensEndedBy(m *metadata.Image, e *scramEdit) (tokens []metadata.DelegationToken) {
+	if len(e.set) > 0 || m.Tenants().OfUser(e.user) == nil || h.isStaticUser(e.user) {
+		return nil
+	}
+	if u := h.Credentials().Users[e.user]; u != nil {
+		if canLogin, _ := u.CanLogin(); canLogin {
+			return nil
+		}
+	}
+	for _, mechanism := range kafka.ScramMechanisms {
+		if _, exists := m.Scram(e.user, mechanism); exists && !slices.Contains(e.deleted, mechanism) {
+			return nil
+		}
+	}
+	for _, t := range m.DelegationTokens() {
+		if string(t.Owner) == e.user {
+			tokens = append(tokens, t)
+		}
+	}
+	return tokens
 }
 
 // auditScram logs an applied or rejected credential change.
@@ -226,4 +255,7 @@ func (c *call) auditScram(e *scramEdit) {
 	}
 	c.h.audit.Info("SCRAM credentials changed", append(c.logFields(), zap.String("entity", name),
 		zap.Stringers("removed", e.deleted), zap.Stringers("set", e.set))...)
+	for _, t := range e.tokens {
+		c.auditToken("delegation token deleted with its owner", t)
+	}
 }
