@@ -86,6 +86,9 @@ type Pool struct {
 	Limits  Amounts // 0 is no limit
 	Observe bool    // count what exceeds a limit instead of rejecting it
 	Stored  bool    // a stored tenant, not a pool of the policy file
+	// IsNamespace is set if members can neither see nor delete names outside the pool's prefix.
+	// Those then count for their creator alone.
+	IsNamespace bool
 }
 
 // applies reports whether the Ledger checks the pool's limit on r. Package quota enforces
@@ -118,7 +121,8 @@ func (p *Policy) resolve(stateName string, isTopic bool, owner Owner) (name Name
 	if p.Match != nil && (topic != "" || !owner.IsZero()) {
 		pool, exempt = p.Match(topic, owner)
 	}
-	if pool >= 0 {
+	isOutOfReach := pool >= 0 && stateName != "" && p.Pools[pool].IsNamespace
+	if pool >= 0 && !isOutOfReach {
 		return Name{Pool: p.Pools[pool].Name}, exempt
 	}
 	return Name{User: owner.User}, exempt || owner.User == ""

@@ -4,7 +4,7 @@ import "kaasd/internal/tenant"
 
 // Tenants returns the rules for what tenants hold. A stored tenant owns the names with its
 // prefix. Another topic belongs to the first pool whose topics match it. All remaining state
-// belongs to the pool of its creator.
+// belongs to the pool of its creator, unless that is a namespace.
 func (p *Policy) Tenants() tenant.Policy {
 	pools := make([]tenant.Pool, len(p.Pools))
 	topics := newPatternIndex()
@@ -12,6 +12,8 @@ func (p *Policy) Tenants() tenant.Policy {
 		pools[i] = tenant.Pool{Name: pool.Name, Limits: pool.Max, Observe: pool.Observe, Stored: pool.Stored != nil}
 		if pool.Stored == nil {
 			topics.add(i, pool.Topics)
+		} else {
+			pools[i].IsNamespace = pool.Stored.Names != nil
 		}
 	}
 	clients, exempt := NewPoolIndex(p), p.Exempt
