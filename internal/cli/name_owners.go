@@ -14,11 +14,15 @@ import (
 
 // nameOwners returns the stored tenants for an operator, who may read their keys. For other
 // callers and on other brokers it is empty. It asks first, because brokers log each denial.
-func nameOwners(ctx context.Context, cluster *client.Cluster) (owners *stored.Set) {
+func nameOwners(ctx context.Context, cluster *client.Cluster) *stored.Set {
 	if !cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs) {
 		return nil
 	}
 	tenants, _ := tenantadmin.Load(ctx, cluster) // the commands also work without them
+	return tenantSet(tenants)
+}
+
+func tenantSet(tenants tenantadmin.Tenants) (owners *stored.Set) {
 	for name, t := range tenants {
 		owners = owners.With(name, t)
 	}

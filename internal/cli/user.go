@@ -44,6 +44,8 @@ type userEdit struct {
 	wait   waitFlags
 	add    bool
 
+	restricted bool
+
 	fileFlags clientFileFlags
 	file      *handover.File // nil unless fileFlags ask for a client file
 }
@@ -55,6 +57,9 @@ func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	u.flags.add(c)
 	u.wait.add(c)
 	u.fileFlags.add(c)
+	if add {
+		c.Flags().BoolVar(&u.restricted, "restricted", false, "give this member of a tenant only what ACLs allow")
+	}
 	return c
 }
 
@@ -109,6 +114,10 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 	}
 	if err := errors.Join(u.wait.validate(c), u.flags.password.validate(u.app)); err != nil {
 		return err
+	}
+	if u.restricted && !api {
+		return exit.Usagef("--restricted needs --bootstrap-server, --command-config or --profile " +
+			"(for a user of the credentials file, first run kaasd tenant set --restricted)")
 	}
 	if err := u.selectClientFile(c, name, api); err != nil {
 		return err

@@ -72,9 +72,18 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	if err := u.beginClientFileFor(cluster, name, password, mechanisms); err != nil {
 		return err
 	}
+	// The key goes first, so that the login never has full access.
+	if u.restricted {
+		if err := restrictMember(c.Context(), cluster, name); err != nil {
+			return err
+		}
+	}
 	result := apiUserResult{Username: name, Action: u.action(), Mechanisms: mechanismNames(mechanisms)}
 	for i, m := range mechanisms {
 		if result.Warning, err = cluster.SetScram(c.Context(), name, m, password); err != nil {
+			if u.restricted {
+				u.note("note: %s stays among its tenant's restricted members", name)
+			}
 			if i > 0 {
 				u.note("the password has changed only for %s (run the command again)", result.Mechanisms[0])
 			}
@@ -89,6 +98,9 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 		if !slices.Contains(mechanisms, m) {
 			u.note("warning: the old password of %s stays valid with %s (omit --mechanism to change both)", name, m)
 		}
+	}
+	if u.restricted {
+		u.note("note: %s is restricted, and has only what ACLs give it (see kaasd acl add)", name)
 	}
 	if !u.add {
 		u.noteChangedPassword(name)

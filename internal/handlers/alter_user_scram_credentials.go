@@ -169,7 +169,7 @@ func (h *Handlers) checkManagedUser(d *editor, user string, inPolicy func(user s
 	var reason string
 	switch {
 	case d.Tenants().OfUser(user) != d.tenant: // first, so that the error says nothing about other users
-		reason = "is not a member"
+		return errNotMember(d.tenant, user)
 	case user == kafka.Anonymous.Name:
 		reason = "stands for all clients that do not authenticate"
 	case h.Credentials().Users[user] != nil:

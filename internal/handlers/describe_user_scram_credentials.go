@@ -59,7 +59,7 @@ func (c *call) describeScramUsers(
 		credentials := c.h.scramsOf(requested.Name)
 		switch {
 		case visible != nil && !visible(requested.Name):
-			results = append(results, c.scramError(requested.Name, c.deny(kafka.OpDescribe, kafka.Cluster)))
+			results = append(results, c.scramError(requested.Name, c.denyUser(requested.Name)))
 		case times[requested.Name] > 1:
 			results = append(results, c.scramError(requested.Name,
 				kafka.Errorf(kafka.DuplicateResource, "user %q appears more than once in the request", requested.Name)))

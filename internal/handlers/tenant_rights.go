@@ -3,6 +3,8 @@ package handlers
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"strings"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
@@ -40,6 +42,27 @@ func (c *call) visibleUsers(op kafka.Operation) (visible func(user string) bool,
 		return func(user string) bool { return tenants.OfUser(user) == t }, nil
 	}
 	return func(user string) bool { return user == self }, nil
+}
+
+// denyUser logs a denial for a user that visibleUsers hides, and returns its error.
+func (c *call) denyUser(user string) error {
+	err := c.deny(kafka.OpDescribe, kafka.Cluster)
+	if t := auth.TenantOf(c.image, c.principal()); t.IsAdmin(c.principal().Name) {
+		return errNotMember(t, user)
+	}
+	return err
+}
+
+// errNotMember suggests to an admin a name that it can manage.
+func errNotMember(t *stored.Tenant, user string) error {
+	hint := "ask the operator"
+	for _, pattern := range t.Users {
+		if prefix, isPrefix := strings.CutSuffix(pattern, "*"); isPrefix && !t.HasUser(user) {
+			hint = fmt.Sprintf("did you mean user %.256q?", prefix+user)
+			break
+		}
+	}
+	return kafka.Errorf(kafka.ClusterAuthorizationFailed, "user %.256q is not a member of tenant %q (%s)", user, t.Name, hint)
 }
 
 // authorizeAdmin checks that the client has op on the cluster, or else is a tenant's admin. It

@@ -74,6 +74,21 @@ func (c *Cluster) alterConfigs(
 		}
 		resource.Configs = append(resource.Configs, config)
 	}
+	return c.alterResource(ctx, request, resource, validateOnly)
+}
+
+// AppendClusterConfig adds an item to a list among the dynamic configs of all brokers. It keeps
+// the items that others add at the same time.
+func (c *Cluster) AppendClusterConfig(ctx context.Context, key, item string) error {
+	config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &item, Op: kmsg.IncrementalAlterConfigOpAppend}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	resource.Configs = append(resource.Configs, config)
+	return c.alterResource(ctx, "the change", resource, false)
+}
+
+func (c *Cluster) alterResource(
+	ctx context.Context, request string, resource kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool,
+) error {
 	req := kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly}
 	req.Resources = append(req.Resources, resource)
 	resp, err := req.RequestWith(ctx, c.Client)
