@@ -162,6 +162,7 @@ func (b *Broker) openServer(ctx context.Context) error {
 		o.ResetNewConnections = true
 	}
 	b.server = server.New(o, b.handlers, b.log, b.reg)
+	b.metadata.Subscribe(b.recheckFileACLs)
 	b.credentials.Subscribe(b.applyCredentials)
 	b.startTenantFile(ctx)
 	if err := b.server.Listen(); err != nil {

@@ -159,6 +159,9 @@ func (l *aclCommand) remove(ctx context.Context, selection aclrule.Selection) er
 	if len(acls) == 0 {
 		return errors.New("no ACL matches, nothing was removed")
 	}
+	if !l.flags.Deny {
+		l.noteRightsWithoutACL(ctx, cluster, selection)
+	}
 	action := fmt.Sprintf("remove %s on %s", output.Count(len(acls), "ACL", "ACLs"), cluster.Address)
 	approved, err := l.approve(l.change, action, aclrule.Rows(acls))
 	if err != nil {

@@ -2,15 +2,21 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/cli/aclrule"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
 )
 
 // checkNew rejects a selection that cannot match on this broker, and notes where new ACLs do not
@@ -23,7 +29,7 @@ func (l *aclCommand) checkNew(ctx context.Context, cluster *client.Cluster, sele
 	for _, doubt := range append(selection.Doubts(), doubts...) {
 		l.note("note: %s", doubt)
 	}
-	l.noteSuperUsers(ctx, cluster, selection)
+	l.noteTenants(ctx, cluster, selection).aboutNew(acls)
 	existing, _ := cluster.ACLs(ctx) // the request to add them reports the same errors
 	if n := len(slices.DeleteFunc(slices.Clone(acls), func(a aclrule.ACL) bool { return !slices.Contains(existing, a) })); n > 0 {
 		l.note("note: %s already", output.Count(n, "of these ACLs exists", "of these ACLs exist"))
@@ -48,20 +54,90 @@ func (l *aclCommand) noteSuperUsers(ctx context.Context, cluster *client.Cluster
 	return superUsers
 }
 
-// noteRightsWithoutACL names what the selected users may do although no ACL says so.
-func (l *aclCommand) noteRightsWithoutACL(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) {
+// aclTenantNotes says how stored tenants change the meaning of ACLs.
+type aclTenantNotes struct {
+	*app
+	tenants *stored.Set    // that the caller may describe
+	own     *stored.Tenant // set if the caller is a tenant's admin, who sees no other tenant
+}
+
+// noteTenants notes the selected super users, and loads the tenants for further notes.
+func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) aclTenantNotes {
+	n := aclTenantNotes{app: l.app, tenants: stored.NewSet(l.noteSuperUsers(ctx, cluster, selection))}
 	if len(selection.Users()) == 0 {
-		return
+		return n
 	}
-	superUsers := l.noteSuperUsers(ctx, cluster, selection)
-	tenants := nameOwners(ctx, cluster)
-	for _, user := range selection.Users() {
-		t := tenants.OfUser(user)
-		if t == nil || t.Prefix == "" || slices.Contains(superUsers, user) {
+	isOperator := cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs)
+	if !isOperator && cluster.Allows(ctx, kmsg.ACLOperationDescribe) {
+		return n // the broker would log a denial
+	}
+	tenants, _ := tenantadmin.Load(ctx, cluster) // the commands also work without them
+	for name, t := range tenants {
+		n.tenants = n.tenants.With(name, t)
+		if !isOperator && len(tenants) == 1 {
+			n.own = t
+		}
+	}
+	return n
+}
+
+// full returns an ACL as the broker stores it for the caller.
+func (n aclTenantNotes) full(a aclrule.ACL) (kafka.ACL, error) {
+	acl := kafka.ACL{
+		Principal: a.Principal, Permission: kafka.Permission(a.Permission),
+		Type: kafka.ResourceType(a.Type), Name: a.Name, Pattern: kafka.PatternType(a.Pattern),
+	}
+	if n.own == nil {
+		return acl, nil
+	}
+	return n.own.Names.StoredACL(acl)
+}
+
+// aboutNew notes the ACLs that have no effect, or that look like a restriction and are none.
+func (n aclTenantNotes) aboutNew(acls []aclrule.ACL) {
+	for _, given := range acls {
+		a, err := n.full(given)
+		user, isUser := strings.CutPrefix(a.Principal, kafka.PrincipalUser+":")
+		if err != nil || !isUser || user == kafka.Wildcard {
 			continue
 		}
-		if t.HasFullAccess(user) {
-			l.note("note: %s is in tenant %s, and needs no ACL for the names that begin with %q", user, t.Name, t.Prefix)
+		t := n.tenants.OfUser(user)
+		allowsAllNames := a.Permission == kafka.PermissionAllow && a.Name == kafka.Wildcard
+		switch why := n.tenants.WhyVoid(a); {
+		case why != "":
+			n.noteOnce("note: " + why)
+		case t == nil && auth.BelongsTo(n.own, a):
+			n.noteOnce(fmt.Sprintf("note: %s is not a member of tenant %s, and must use the full name %q; "+
+				"if it is in a namespace, the rule has no effect", user, n.own.Name, a.Name))
+		case auth.BelongsTo(t, a) || allowsAllNames:
+			n.aboutUser(user)
 		}
+	}
+}
+
+// aboutUser names what a user may do although no ACL says so.
+func (n aclTenantNotes) aboutUser(user string) {
+	t := n.tenants.OfUser(user)
+	if t == nil || !t.HasFullAccess(user) {
+		return
+	}
+	names := fmt.Sprintf("the names that begin with %q", t.Prefix)
+	if n.own != nil && t.Names != nil {
+		names = "its topics, groups and transactional IDs"
+	}
+	remedy := "an admin cannot be restricted"
+	if !t.IsAdmin(user) {
+		list := strings.Join(append(slices.Clone(t.Restricted), user), ",")
+		remedy = fmt.Sprintf("to limit it to its ACLs: kaasd tenant set %s --restricted %s", t.Name, textfile.ShellQuote(list))
+	}
+	n.noteOnce(fmt.Sprintf("note: %s is in tenant %s, and needs no ACL for %s, not even to delete them (%s)",
+		user, t.Name, names, remedy))
+}
+
+// noteRightsWithoutACL names what the selected users may do although no ACL says so.
+func (l *aclCommand) noteRightsWithoutACL(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) {
+	notes := l.noteTenants(ctx, cluster, selection)
+	for _, user := range selection.Users() {
+		notes.aboutUser(user)
 	}
 }

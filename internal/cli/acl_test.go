@@ -91,3 +91,23 @@ func TestTwoPhaseCommitIsListedAndRemovedByName(t *testing.T) {
 	b.wantError("acl add --user ann --topic t --operation two-phase-commit", exit.Usage, "does not apply to a topic")
 	b.wantError("acl list"+rule+"any", exit.Usage, "unknown operation")
 }
+
+func TestRulesWithoutEffectInATenantGetANote(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	web := b.createTenant("web", "--namespace --restricted web.ro")
+	b.createTenant("ads", "--namespace")
+	b.want("acl add --user web.app --deny --operation read --topic salaries", `no effect .* full name "web\.salaries"`, "added 1 ACL")
+	b.wantWithout("acl add --user web.app --deny --operation read --topic web.salaries", "note")
+	b.want("acl add --user ads --operation read --topic web.events", `no effect .* full name "ads\.web\.events"`)
+	// The admin gets the same note for a member of another namespace as for any outsider.
+	for _, user := range []string{"ads", "ann"} {
+		web.want("acl add --operation write --topic events --user "+user,
+			"note: "+user+` is not a member of tenant web, and must use the full name "web\.events"; if it is in a namespace`)
+	}
+	for _, command := range []string{"add", "list", "remove --yes"} {
+		command = "acl " + command + " --consumer --topic events --group g --user "
+		web.want(command+"web.app", `needs no ACL .* kaasd tenant set web --restricted '?web\.ro,web\.app`)
+		web.wantWithout(command+"web.ro", "note")
+	}
+}

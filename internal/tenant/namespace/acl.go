@@ -1,6 +1,8 @@
 package namespace
 
 import (
+	"strings"
+
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
 )
@@ -41,4 +43,21 @@ func (n *Namespace) LocalACL(a kafka.ACL) (kafka.ACL, bool) {
 	}
 	a.Name = local
 	return a, true
+}
+
+// Voids reports whether a stored ACL can have no effect on the members of the namespace.
+func (n *Namespace) Voids(a kafka.ACL) bool {
+	switch {
+	case n == nil:
+		return false
+	case kindOf(a.Type) == 0:
+		// A denial on the cluster takes away what members and admins may do without an ACL.
+		return a.Permission == kafka.PermissionAllow
+	case a.Pattern == kafka.PatternLiteral && a.Name == kafka.Wildcard:
+		return false
+	case a.Pattern == kafka.PatternPrefixed && strings.HasPrefix(n.prefix, a.Name):
+		return false
+	}
+	_, inside := n.local(codec.ID, a.Name)
+	return !inside
 }
