@@ -13,6 +13,7 @@ import (
 func (b *Broker) tenantStatus(name string) stored.Status {
 	r := report.TenantReports{
 		Broker: b.cfg.NodeID, Clustered: b.cfg.Cluster.Enabled(), ClusterWide: b.cfg.Quota.Scope == config.ClusterScope,
+		ClientIDQuotas: b.cfg.Quota.Model == config.KafkaModel,
 	}
 	r.Pool, r.Applications = b.quotas.PoolUsage(time.Now(), name)
 	r.Held = b.tenants.Pool(name)

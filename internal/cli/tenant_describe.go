@@ -15,9 +15,9 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
-	"kaasd/internal/textfile"
 )
 
 func newTenantDescribe(a *app) *cobra.Command {
@@ -93,7 +93,7 @@ func (a *app) printTenantStatus(t *stored.Tenant, s tenantadmin.Status) {
 		if h := r.UsedMostBy; h != nil {
 			a.printLine("")
 			a.printLine("%s of user %s uses most of the %s rate: %s", applicationName(h.Application), h.User, r.Quota, formatRate(r.Quota, h.Rate))
-			if command := limitCommand(r); command != "" {
+			if command := report.TenantCommand(r, s.Applications, s.ClientIDQuotas); command != "" {
 				a.printLine("to limit it: %s", command)
 			}
 		}
@@ -219,21 +219,4 @@ func describeThrottle(by stored.ThrottledBy) string {
 		text += " (" + by.Level + ")"
 	}
 	return text
-}
-
-// limitCommand returns the command that leaves half of a rate to the other applications, or
-// "" if no quota can select the heaviest one.
-func limitCommand(r stored.RateStatus) string {
-	h := r.UsedMostBy
-	name, isPrefix := strings.CutSuffix(h.Application, "*")
-	if name == "" || strings.Contains(name, "*") {
-		return ""
-	}
-	flag := "--client-id"
-	if isPrefix {
-		flag = "--client-id-prefix"
-	}
-	allowed := min(cmp.Or(r.Limit, r.Share), cmp.Or(r.Share, r.Limit))
-	return fmt.Sprintf("kaasd quota set --user %s %s %s %s=%dKiB",
-		textfile.ShellQuote(h.User), flag, textfile.ShellQuote(name), r.Quota, max(int64(allowed/2/1024), 1))
 }

@@ -20,6 +20,7 @@ type Status struct {
 	Brokers        []int32 `json:"brokers"`         // that are included
 	MissingBrokers []int32 `json:"missing_brokers"` // that did not report
 	WindowSeconds  float64 `json:"window_seconds"`
+	ClientIDQuotas bool    `json:"-"`
 
 	Rates        []stored.RateStatus        `json:"rates"`
 	Resources    []stored.ResourceStatus    `json:"resources"`
@@ -143,6 +144,7 @@ func merge[T any, K comparable](list *[]T, entry T, key func(T) K, combine func(
 func (s *Status) add(part stored.Status) {
 	s.Brokers = append(s.Brokers, part.Broker)
 	s.WindowSeconds = part.WindowSeconds
+	s.ClientIDQuotas = s.ClientIDQuotas || part.ClientIDQuotas
 	s.OmittedUsers = max(s.OmittedUsers, part.OmittedUsers)
 	s.OmittedApplications = max(s.OmittedApplications, part.OmittedApplications)
 	for _, r := range part.Rates {

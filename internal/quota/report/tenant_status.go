@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
@@ -13,12 +14,13 @@ import (
 
 // TenantReports is what one broker knows about one tenant.
 type TenantReports struct {
-	Broker       kafka.BrokerID
-	Clustered    bool
-	ClusterWide  bool // quota.scope=cluster
-	Pool         PoolStatus
-	Applications []ClientUsage // of the pool, grouped PerApplication
-	Held         tenant.Status
+	Broker         kafka.BrokerID
+	Clustered      bool
+	ClusterWide    bool // quota.scope=cluster
+	ClientIDQuotas bool // quota.model=kafka
+	Pool           PoolStatus
+	Applications   []ClientUsage // of the pool, grouped PerApplication
+	Held           tenant.Status
 }
 
 // Status returns what the tenant's members may read. It copies no name but those of the
@@ -26,7 +28,7 @@ type TenantReports struct {
 // write, can be another tenant's.
 func (r TenantReports) Status() stored.Status {
 	s := stored.Status{
-		Broker: int32(r.Broker), Mode: r.Pool.Mode, WindowSeconds: bucket.RateWindow.Seconds(),
+		Broker: int32(r.Broker), Mode: r.Pool.Mode, WindowSeconds: bucket.RateWindow.Seconds(), ClientIDQuotas: r.ClientIDQuotas,
 		Rates:     []stored.RateStatus{r.byteRate(model.Produce, r.Pool.Produce), r.byteRate(model.Fetch, r.Pool.Fetch)},
 		Resources: r.resources(), Users: r.users(), Applications: r.applications(),
 	}
@@ -109,6 +111,9 @@ func (r TenantReports) applications() []stored.ApplicationStatus {
 			User: c.User, Application: c.Application, Clients: c.Clients, Connections: c.Connections,
 			ProduceRate: c.Produce.Rate, FetchRate: c.Fetch.Rate, ThrottledShare: c.ThrottledShare, ThrottledBy: throttledBy(&c),
 		}
+		if c.Clients == 1 && strings.HasPrefix(c.Application, "*") {
+			s.ClientID = c.ClientID
+		}
 		switch {
 		case c.Rejected != nil:
 			s.RejectedFor = cmp.Or(c.Rejected.Resource, c.Rejected.Error)
@@ -137,4 +142,32 @@ func throttledBy(c *ClientUsage) *stored.ThrottledBy {
 		by.Level = t.Limit.Level
 	}
 	return by
+}
+
+// TenantCommand returns Heaviest.Command for a rate that throttles a tenant, from its status on
+// one or more brokers.
+func TenantCommand(rate stored.RateStatus, applications []stored.ApplicationStatus, byClientID bool) string {
+	limit := AppliedLimit{Quota: rate.Quota, Limit: min(cmp.Or(rate.Limit, rate.Share), cmp.Or(rate.Share, rate.Limit))}
+	var users []*ClientUsage
+	for _, a := range applications {
+		c := &ClientUsage{}
+		c.User, c.Application, c.Clients = a.User, a.Application, a.Clients
+		c.ClientID = strings.TrimSuffix(a.Application, "*") // an ID that the pattern matches
+		if strings.HasPrefix(a.Application, "*") {
+			c.ClientID = a.ClientID
+		}
+		c.Produce.Rate, c.Fetch.Rate = a.ProduceRate, a.FetchRate
+		by := a.ThrottledBy
+		isThrottled := by != nil && by.Quota == rate.Quota
+		if isThrottled && by.Scope == stored.ScopeBroker && by.Limit > 0 {
+			limit.Limit = by.Limit // one broker's share, where rate has the sum
+		}
+		if t := c.Traffic(rate.Quota); t != nil && (t.Rate > 0 || isThrottled) {
+			users = append(users, c)
+		}
+	}
+	if len(users) == 0 {
+		return ""
+	}
+	return bottleneckOf(&limit, users, byClientID).Heaviest.Command
 }

@@ -19,6 +19,8 @@ type Status struct {
 	Broker        int32   `json:"broker"`         // differs
 	Mode          string  `json:"mode"`           // enforce or observe
 	WindowSeconds float64 `json:"window_seconds"` // over which rates and throttled shares are measured
+	// ClientIDQuotas is set if the quota model has quotas for client IDs.
+	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
 
 	Rates        []RateStatus        `json:"rates"`        // produce, fetch, and request if it is limited
 	Resources    []ResourceStatus    `json:"resources"`    // those that are used, limited or were rejected
@@ -87,6 +89,8 @@ type ApplicationStatus struct {
 	Connections int     `json:"connections"`  // adds up
 	ProduceRate float64 `json:"produce_rate"` // bytes per second; adds up
 	FetchRate   float64 `json:"fetch_rate"`   // bytes per second; adds up
+	// ClientID is the ID of the only client, if Application begins with "*". Any broker's counts.
+	ClientID string `json:"client_id,omitempty"`
 	// ThrottledShare is the part of the window, from 0 to 1, in which the most throttled client
 	// was muted. Take the maximum, and the ThrottledBy that goes with it.
 	ThrottledShare float64      `json:"throttled_share,omitempty"`
