@@ -9,6 +9,8 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage/vfs"
 )
 
 func withDelegationToken(l *login) {
@@ -134,4 +136,14 @@ func TestRestrictedNeedsAnAuthorizer(t *testing.T) {
 	p := newFixture(t).connectWithID("c")
 	wantStart(t, "protected", alterBroker(p, "", "@a.users=a @a.prefix=a. @a.protected=*"), "0 ")
 	wantStart(t, "restricted", alterBroker(p, "", "@a.restricted=a"), "40 @a.restricted: this needs an authorizer")
+}
+
+func TestTenantWithAnOldMistakeReplaysAndChanges(t *testing.T) {
+	onSameDisk := onDisk(vfs.Memory())
+	r := newTenantFixture(t, onSameDisk)
+	r.commit(metadata.TenantSet{Name: "a", Configs: map[string]string{"users": "a,User:b"}})
+	r.stop()
+	r = newTenantFixture(t, onSameDisk)
+	r.setKeys("@a.fetch=1MiB")
+	wantStart(t, "new mistake", alterBroker(r.sessionOf("admin"), "", "@a.users+=User:c"), `40 @a.users: "User:c"`)
 }

@@ -29,7 +29,7 @@ var storedFormats = []storedFormat{
 	{`credstore\.ACLVersion`, `^credentials.json$`, versionInText(`"version":\s*(\d+)`)},
 	{`quota/policy\.version`, `^policy.yaml$`, versionInText(`(?m)^version: (\d+)`)},
 	{`cli/tenantadmin\.fileVersion`, `^tenants.yaml$`, versionInText(`(?m)^version: (\d+)`)},
-	{`cluster/registry\.(format|tenants)Version`, `^etcd/cluster$`, versionInText(`"version":(\d+)`)},
+	{`cluster/registry\.(format|Max)Version`, `^etcd/cluster$`, versionInText(`"version":(\d+)`)},
 	{`cluster/heartbeat\.formatVersion`, `^etcd/heartbeat$`, versionInText(`^(\d+) `)},
 	{`metadata/sharedlog\.formatVersion`, `^bucket/image/`, versionAt(0)},
 	{`storage/remote/wal\.version`, `^bucket/wal/`, versionAt(5)},

@@ -14,36 +14,54 @@ import (
 	"kaasd/test/released"
 )
 
+// tenantFixtures describes the fixtures of one format of stored tenants.
+type tenantFixtures struct {
+	name           string
+	since          released.Release
+	clusterVersion int
+	newKeys        string // besides those of populate
+}
+
 // TestReleasedTenants opens data format 3 and version 2 of a cluster, which add stored tenants.
 func TestReleasedTenants(t *testing.T) {
-	if r, ok := released.Recording(); ok && r.Since("0.4.0") {
-		recordTenantsOnOneNode(newProgram(t, r))
-		recordTenantsInCluster(newProgram(t, r))
+	tenantFixtures{name: "tenants", since: "0.4.0", clusterVersion: 2}.check(t)
+}
+
+// TestReleasedTeamKeys opens data format 4 and version 3 of a cluster.
+func TestReleasedTeamKeys(t *testing.T) {
+	const keys = "shop.restricted=shop.reader,shop.ro-*;shop.protected=orders,audit-*;shop.self_service=true"
+	tenantFixtures{name: "team-keys", since: "0.5.0", clusterVersion: 3, newKeys: keys}.check(t)
+}
+
+func (x tenantFixtures) check(t *testing.T) {
+	if r, ok := released.Recording(); ok && r.Since(x.since) {
+		x.recordOnOneNode(newProgram(t, r))
+		x.recordInCluster(newProgram(t, r))
 	}
 	t.Parallel()
-	forEachFixture(t, "tenants-data.zip", func(t *testing.T, f fixture) {
+	forEachFixture(t, x.name+"-data.zip", func(t *testing.T, f fixture) {
 		dir := f.extract(t)
 		newProgram(t, released.Current).mustRun("", "storage", "verify", dir)
 		expectLines(t, describeTenantState(t, brokertest.Start(t, fixtureOptions, withDataDir(dir)).Plain), f.state(t))
 	})
-	forEachFixture(t, "tenants-file.zip", func(t *testing.T, f fixture) {
+	forEachFixture(t, x.name+"-file.zip", func(t *testing.T, f fixture) {
 		address, current := brokertest.Start(t, fixtureOptions).Plain, newProgram(t, released.Current)
 		current.mustRun("", "tenant", "apply", filepath.Join(f.extract(t), "tenants.yaml"), "--bootstrap-server", address)
 		expectLines(t, string(current.mustRun("", "tenant", "export", "--bootstrap-server", address)), f.state(t))
 	})
-	forEachFixture(t, "tenants-cluster.zip", func(t *testing.T, f fixture) {
+	forEachFixture(t, x.name+"-cluster.zip", func(t *testing.T, f fixture) {
 		started, recovered := newFixtureCluster(t), newFixtureCluster(t)
 		f.load(t, etcdDir, started.KV, started.Bucket)
 		f.recover(t, "none/", recovered)
 		for _, c := range []*brokertest.Cluster{started, recovered} {
 			expectLines(t, describeTenantState(t, c.Start(1).Plain), f.state(t))
-			expectClusterVersion(t, c, 2)
+			expectClusterVersion(t, c, x.clusterVersion)
 		}
 	})
 }
 
-// populateTenants sets every key and a quota for a prefix, and leaves a deleted tenant in the log.
-func populateTenants(t *testing.T, address string) {
+// populate sets every key and a quota for a prefix, and leaves a deleted tenant in the log.
+func (x tenantFixtures) populate(t *testing.T, address string) {
 	p := dial(t, address)
 	for _, ops := range []string{
 		"shop.users=shop,shop.*;shop.admins=shop;shop.prefix=shop.;shop.access=acl;shop.namespace=true;gone.users=gone",
@@ -52,6 +70,9 @@ func populateTenants(t *testing.T, address string) {
 		"broker.produce=1GiB;broker.fetch=2GiB;broker.mode=enforce;gone.users",
 	} {
 		noErrors(t, p.alterTenants(ops, false))
+	}
+	if x.newKeys != "" {
+		noErrors(t, p.alterTenants(x.newKeys, false))
 	}
 	newProgram(t, released.Current).mustRun("", "quota", "set", "--user", "shop", "--client-id-prefix", "checkout-", "produce=1MiB", "--bootstrap-server", address)
 }
@@ -68,25 +89,25 @@ func describeTenantState(t *testing.T, address string) string {
 	return state
 }
 
-func recordTenantsOnOneNode(p *program) {
+func (x tenantFixtures) recordOnOneNode(p *program) {
 	n := p.start(fixtureSettings())
-	populateTenants(p.t, n.plain)
+	x.populate(p.t, n.plain)
 	state := describeTenantState(p.t, n.plain)
 	exported := p.mustRun("", "tenant", "export", "--bootstrap-server", n.plain)
-	writeFixture(p, "tenants-file", fstest.MapFS{"tenants.yaml": {Data: exported}}, string(exported))
+	writeFixture(p, x.name+"-file", fstest.MapFS{"tenants.yaml": {Data: exported}}, string(exported))
 	noErrors(p.t, n.Stop(), os.RemoveAll(filepath.Join(n.dataDir, ".control")))
-	writeFixture(p, "tenants-data", os.DirFS(n.dataDir), state)
+	writeFixture(p, x.name+"-data", os.DirFS(n.dataDir), state)
 }
 
-func recordTenantsInCluster(p *program) {
+func (x tenantFixtures) recordInCluster(p *program) {
 	t, s, settings := p.t, runStores(p.t), fixtureSettings()
 	settings["cluster.shards"] = fmt.Sprint(fixtureShards)
 	n := p.start(settings, s.brokerFlags(1)...)
-	populateTenants(t, n.plain)
+	x.populate(t, n.plain)
 	state := describeTenantState(t, n.plain)
 	noErrors(t, n.Stop())
 	files := fstest.MapFS{}
 	s.copyKeys(t, files, etcdDir, 0)
 	s.copyObjects(t, files)
-	writeFixture(p, "tenants-cluster", files, state)
+	writeFixture(p, x.name+"-cluster", files, state)
 }

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object"
+	"kaasd/internal/object/objecttest"
 )
 
 func registerRelease(t *testing.T, store kv.Store, id Identity, broker kafka.BrokerID, maxVersion int) kv.Lease {
@@ -80,4 +81,17 @@ func TestTenantsLeaveAnotherClustersBucketAlone(t *testing.T) {
 	expectVersions(t, otherStore, otherBucket, "1")
 	must(t, RaiseVersion(t.Context(), store, bucket, id, 2)) // finishes what etcd already has
 	expectVersions(t, store, bucket, "2")
+}
+
+func TestLateWriteDoesNotLowerTheVersion(t *testing.T) {
+	store, bucket, id := newCluster(t)
+	slow := objecttest.NewFaulty(bucket)
+	slow.SetHook(func(call objecttest.Call) fault.Fault {
+		if call.Method == objecttest.Put {
+			must(t, RaiseVersion(t.Context(), store, bucket, id, 3))
+		}
+		return fault.Fault{}
+	})
+	must(t, RaiseVersion(t.Context(), store, slow, id, 2))
+	expectVersions(t, store, bucket, "3")
 }
