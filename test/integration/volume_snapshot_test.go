@@ -167,8 +167,8 @@ func TestOffsetsAheadOfTheLogAreNoPowerFailure(t *testing.T) {
 		x.shares.expect("share offset after a clean restart", x.shares.describeOffset("g", "t"), "start=100 lag=0")
 
 		x.restart(t, x.fs.AfterKill())
-		expectEqual(t, "offset after a kill", x.committedOffsetOf("ahead", "t"), 8)
-		x.shares.expect("share offset after a kill", x.shares.describeOffset("g", "t"), "start=8 lag=0")
+		expectEqual(t, "offset after a kill", x.committedOffsetOf("ahead", "t"), 100)
+		x.shares.expect("share offset after a kill", x.shares.describeOffset("g", "t"), "start=100 lag=0")
 		x.must(x.end(true))
 		x.wantCommitted(t, "debits", "debit")
 		x.wantCommitted(t, "credits", "credit")
