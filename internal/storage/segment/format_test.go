@@ -30,11 +30,11 @@ func TestRequireFormatIsDurable(t *testing.T) {
 
 func TestNewerFormatIsRejected(t *testing.T) {
 	o := killed(t)
-	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '4'; return b })
+	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '9'; return b })
 	_, openErr := Open(o, nop, nil)
 	_, verifyErr := Verify(o.FS, o.Dir, func(Finding) {})
 	for _, err := range []error{openErr, verifyErr} {
-		if err == nil || !strings.Contains(err.Error(), `unsupported version "4"`) {
+		if err == nil || !strings.Contains(err.Error(), `unsupported version "9"`) {
 			t.Errorf("got %v, want an unsupported version", err)
 		}
 	}
