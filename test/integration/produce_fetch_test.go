@@ -167,14 +167,14 @@ func TestFetchSessionIDsAndEpochs(t *testing.T) {
 // A client that opens sessions and abandons them cannot evict an active session.
 func TestFetchSessionCacheIsBounded(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t)
+	b := brokertest.Start(t, withTempDataDir(t), func(c *broker.Config) { c.MemoryLimit = 32 << 20 }) // about 1,200 sessions
 	p, wasteful := dial(t, b.Plain), dial(t, b.Plain)
 	p.newTopic("t")
 	req := fetchRequest("t", 0)
 	req.SessionEpoch, req.MinBytes = 0, 0
 	id := call[message.FetchResponse](p, 12, req).SessionID
 	without := 0
-	for range 15 {
+	for range 17 {
 		for range 100 {
 			wasteful.send(12, req)
 		}
@@ -186,8 +186,8 @@ func TestFetchSessionCacheIsBounded(t *testing.T) {
 			}
 		}
 	}
-	if without < 400 {
-		t.Errorf("%d of 1500 fetches got no session, want at least 400", without)
+	if without < 400 || without > 600 {
+		t.Errorf("%d of 1700 fetches got no session, want 400 to 600", without)
 	}
 	next := &message.FetchRequest{ReplicaID: -1, MaxBytes: 1 << 20, SessionID: id, SessionEpoch: 1}
 	if resp := call[message.FetchResponse](p, 12, next); resp.ErrorCode != 0 || resp.SessionID != id {
