@@ -177,3 +177,16 @@ func TestAllowanceHasItsOwnBoundedRequestTime(t *testing.T) {
 		}
 	})
 }
+
+// Admission can mute a connection for long, and it must not be outside the fair limit meanwhile.
+func TestConnectionIsCountedAsItLeavesTheAllowance(t *testing.T) {
+	r := withLimitedTeams(t, "produce", "1MiB")
+	p := r.statusSessionOf("shop")
+	p.send(kafka.KeyMetadata, 1, &message.MetadataRequest{})
+	frame := p.frame(kafka.KeyListGroups, 0, &message.ListGroupsRequest{})
+	_, err := p.session.Admit(len(frame), frame)
+	own, total := r.Tenants.Pool("shop").Used[tenant.Connections], r.Tenants.Total(tenant.Connections)
+	if err != nil || own != 1 || total != 1 {
+		t.Errorf("got %d of %d connections and error %v, want 1 of 1", own, total, err)
+	}
+}
