@@ -46,15 +46,20 @@ func checkDashboard(t *testing.T, file string, b *harness.Broker) {
 	// The variables as Grafana expands them when "All" is selected.
 	variables := strings.NewReplacer("$__rate_interval", "1m", "$instance", b.HTTP, "$quota", ".*", "$user", ".*", "$client_id", ".*")
 	wantData := func(expr string, labels ...string) {
-		expr = variables.Replace(expr)
+		selectable := variables.Replace(expr)
+		expr = strings.ReplaceAll(selectable, "$tenant", ".*")
 		p.await(t, expr, 0, math.MaxFloat64)
 		for _, label := range labels {
 			p.awaitSample(t, expr, "the label "+label, func(s *model.Sample) bool { return s.Metric[model.LabelName(label)] != "" })
 		}
+		if expr != selectable {
+			checkTenantFilter(t, p, selectable)
+		}
 	}
 	for _, v := range d.Templating.List {
 		if v.Type == "query" {
-			wantData(strings.TrimSuffix(strings.TrimPrefix(v.Query, "label_values("), ", "+v.Name+")"), v.Name)
+			match := labelValues.FindStringSubmatch(v.Query)
+			wantData(match[1], match[2])
 		}
 	}
 	for _, panel := range d.Panels {
@@ -64,6 +69,18 @@ func checkDashboard(t *testing.T, file string, b *harness.Broker) {
 		for _, target := range panel.Targets {
 			wantData(target.Expr, legendLabels(target.LegendFormat)...)
 		}
+	}
+}
+
+var labelValues = regexp.MustCompile(`^label_values\((.*), (\w+)\)$`)
+
+// checkTenantFilter checks that a query shows the pool batch only if that is selected.
+func checkTenantFilter(t *testing.T, p *prometheus, expr string) {
+	t.Helper()
+	p.await(t, strings.ReplaceAll(expr, "$tenant", "batch"), 0, math.MaxFloat64)
+	others, err := p.query(strings.ReplaceAll(expr, "$tenant", "absent"))
+	if err != nil || len(others) > 0 {
+		t.Errorf("%s: got %v, %v for an absent tenant, want nothing", expr, others, err)
 	}
 }
 
