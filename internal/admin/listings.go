@@ -2,11 +2,13 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant"
 )
 
 // defaultListingLimit is the number of items that a response lists by default.
@@ -32,6 +34,8 @@ type Topic struct {
 	// nil if the topic has no metric series of its own.
 	ReceivedBytes *int64 `json:"received_bytes,omitempty"`
 	SentBytes     *int64 `json:"sent_bytes,omitempty"`
+
+	Owner tenant.Name `json:"-"` // that it counts against, by its name or by its creator
 }
 
 // Groups is the response of /v1/groups.
@@ -51,6 +55,8 @@ type Group struct {
 	Members int        `json:"members"`
 	Lag     int64      `json:"lag"`    // summed over Topics
 	Topics  []TopicLag `json:"topics"` // sorted by name
+
+	Owner tenant.Name `json:"-"` // as in Topic
 }
 
 // TopicLag is the number of records of a topic that a group has yet to consume.
@@ -65,14 +71,16 @@ func listTopics(all []Topic, f report.StatusFilter) Topics {
 }
 
 func (s *Server) topicsView() view[Topics] {
-	local := func(f report.StatusFilter) Topics { return listTopics(s.deps.Topics(), f) }
+	local := func(f report.StatusFilter) Topics {
+		return listTopics(ownedBy(f, s.deps.Topics(), func(t Topic) tenant.Name { return t.Owner }), f)
+	}
 	return listing(local, func(parts []Topics, f report.StatusFilter, c *Coverage) Topics {
 		lists := report.Each(parts, func(t Topics) []Topic { return t.Topics })
 		merged := listTopics(report.MergeBy(lists, func(t Topic) string { return t.Name }, sumTopic), f)
 		merged.Matched = parts[0].Matched // every broker knows every topic
 		merged.Brokers = c
 		return merged
-	}, "search", "limit")
+	}, "search", "limit", "owner")
 }
 
 func sumTopic(copies []Topic) Topic {
@@ -93,7 +101,9 @@ func listGroups(all []Group, f report.StatusFilter) Groups {
 }
 
 func (s *Server) groupsView() view[Groups] {
-	local := func(f report.StatusFilter) Groups { return listGroups(s.deps.Groups(), f) }
+	local := func(f report.StatusFilter) Groups {
+		return listGroups(ownedBy(f, s.deps.Groups(), func(g Group) tenant.Name { return g.Owner }), f)
+	}
 	return listing(local, func(parts []Groups, f report.StatusFilter, c *Coverage) Groups {
 		merged := listGroups(slices.Concat(report.Each(parts, func(g Groups) []Group { return g.Groups })...), f)
 		merged.Brokers = c
@@ -101,7 +111,25 @@ func (s *Server) groupsView() view[Groups] {
 			merged.Matched += part.Matched - len(part.Groups)
 		}
 		return merged
-	}, "search", "limit")
+	}, "search", "limit", "owner")
+}
+
+// parseOwner parses the parameter owner of a listing.
+func parseOwner(text string) (*tenant.Name, error) {
+	switch kind, name, _ := strings.Cut(text, ":"); {
+	case kind == "user" && name == tenant.UnownedLabel:
+		return &tenant.Name{}, nil
+	case kind == "user" && name != "":
+		return &tenant.Name{User: name}, nil
+	case (kind == "pool" || kind == "tenant") && name != "":
+		return &tenant.Name{Pool: name}, nil
+	}
+	return nil, fmt.Errorf("owner=%q must be tenant:NAME, pool:NAME or user:NAME", text)
+}
+
+// ownedBy removes the items of other tenants than f.Owner.
+func ownedBy[T any](f report.StatusFilter, items []T, owner func(T) tenant.Name) []T {
+	return slices.DeleteFunc(items, func(item T) bool { return f.Owner != nil && owner(item) != *f.Owner })
 }
 
 // largestMatches returns the f.Limit largest items whose name contains every word of

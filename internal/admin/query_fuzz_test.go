@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 )
 
@@ -26,6 +27,21 @@ func FuzzFilter(f *testing.F) {
 			if values.Has(name) != (got != nil) || got != nil && *got != values.Get(name) {
 				t.Errorf("wrong %s for %q", name, query)
 			}
+		}
+	})
+}
+
+func FuzzOwner(f *testing.F) {
+	for _, text := range []string{"", "pool:", "tenant:shop", "user:system:serviceaccount:shop:app", "user:_unowned"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		owner, err := parseOwner(text)
+		if err != nil || text == "user:_unowned" {
+			return
+		}
+		if _, name, _ := strings.Cut(text, ":"); owner.IsZero() || owner.Pool+owner.User != name {
+			t.Errorf("got %+v for %q", owner, text)
 		}
 	})
 }

@@ -95,6 +95,12 @@ func parseFilterWith(query string, known ...string) (report.StatusFilter, url.Va
 		}
 		f.Limit = n
 	}
+	if v := param(q, "owner"); v != nil {
+		f.Owner, err = parseOwner(*v)
+		if err != nil {
+			return f, q, err
+		}
+	}
 	f.Sort, f.Search = report.Order(q.Get("sort")), q.Get("search")
 	if q.Has("sort") && !slices.Contains([]report.Order{report.ByUse, report.ByRate, report.ByThrottle, report.ByUser}, f.Sort) {
 		return f, q, fmt.Errorf("sort=%q must be use, rate, throttle or user", f.Sort)

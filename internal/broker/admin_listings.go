@@ -15,6 +15,7 @@ func (b *Broker) topicStatus() []admin.Topic {
 		topics[i] = admin.Topic{
 			Name: t.Name, Tenant: image.Tenants().OwnerOf(t.Name), Partitions: t.Partitions, SizeBytes: b.partitions.TopicSize(t),
 			CleanupPolicy: image.TopicValue("cleanup.policy", t.Configs), RetentionMs: -1,
+			Owner: b.tenants.TenantOf(t.Name, t.Origin.RecordOwner()),
 		}
 		if age := t.Settings.Log.RetentionAge; age >= 0 {
 			topics[i].RetentionMs = age.Milliseconds()
@@ -33,7 +34,10 @@ func (b *Broker) groupStatus() []admin.Group {
 	tenants := b.metadata.Image().Tenants()
 	var groups []admin.Group
 	for _, s := range b.groups.Statuses(b.partitionOffsets) {
-		g := admin.Group{Name: s.Name, Tenant: tenants.OwnerOf(s.Name), Type: s.Type, State: s.State, Members: s.Members, Topics: []admin.TopicLag{}}
+		g := admin.Group{
+			Name: s.Name, Tenant: tenants.OwnerOf(s.Name), Owner: s.Owner,
+			Type: s.Type, State: s.State, Members: s.Members, Topics: []admin.TopicLag{},
+		}
 		for _, t := range s.Topics {
 			g.Lag += t.Lag
 			g.Topics = append(g.Topics, admin.TopicLag(t))

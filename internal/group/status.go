@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"kaasd/internal/group/epoch"
+	"kaasd/internal/tenant"
 )
 
 // Status is a group of any type as monitoring reports it.
 type Status struct {
 	Name, Type string
+	Owner      tenant.Name
 	epoch.Summary
 	Topics     []TopicLag // sorted by name
 	LastCommit int64      // in Unix ms; 0 if there is none
@@ -46,7 +48,7 @@ func statuses(coordinators []*Coordinator, local PartitionOffsets) (all []Status
 }
 
 func (g *group) status(offsetsOf PartitionOffsets) Status {
-	s := Status{Name: g.name, Type: g.members.Type(), Summary: g.members.Summary()}
+	s := Status{Name: g.name, Type: g.members.Type(), Owner: g.holding.Tenant(), Summary: g.members.Summary()}
 	if m, ok := g.share(); ok {
 		s.Topics, s.LastCommit = shareLag(m, offsetsOf), m.LastAck()
 	}

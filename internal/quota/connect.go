@@ -21,7 +21,8 @@ type clientLimits struct {
 	throttledKind atomic.Uint32                                 // Kind of the last throttle
 	membership                                                  // guarded by sharedState.mu
 
-	statusConnections int // see StatusClient; guarded by sharedState.mu
+	statusConnections int  // see StatusClient; guarded by sharedState.mu
+	isFormerMember    bool // see rematch; guarded by sharedState.mu
 }
 
 // PoolFullError reports a connection beyond the max_connections of its pool.
@@ -60,6 +61,17 @@ func (l *clientLimits) addStatusConnections(n int) {
 // connections returns the connections that max_connections counts.
 func (p *pool) connections() int { return p.tenant.connections - p.statusConnections }
 
+// rematch applies a new policy to a client. One that has lost its stored tenant is forgotten once
+// it has disconnected, or a deleted tenant would live on as users in no pool. The caller holds mu.
+func (s *sharedState) rematch(r *clientRecord, now int64) {
+	wasMember := r.State.pool != nil && r.State.pool.Stored != nil
+	setMembership(r, s.match(r.Key))
+	r.State.isFormerMember = r.State.pool == nil && (wasMember || r.State.isFormerMember)
+	if r.State.isFormerMember {
+		s.clients.Forget(r, now)
+	}
+}
+
 // leavePool takes an evicted client out of its pool. The caller holds sharedState.mu.
 func leavePool(r *clientRecord) { setMembership(r, membership{}) }
 
@@ -96,5 +108,8 @@ func (s *sharedState) disconnect(r *clientRecord, isStatus bool) {
 	s.clients.Disconnect(r, s.clock.Ticks(time.Now()))
 	if r.Connections() == 0 {
 		r.State.binding.Store(unbound) // do not retain an old policy
+	}
+	if r.State.isFormerMember {
+		s.clients.Forget(r, s.clock.Ticks(time.Now()))
 	}
 }

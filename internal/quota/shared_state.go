@@ -115,7 +115,7 @@ func (s *sharedState) setPolicy(p *policy.Policy) {
 	s.setTopics(now)
 	s.setTotals(now)
 	for r := range s.clients.All {
-		setMembership(r, s.match(r.Key))
+		s.rematch(r, now)
 		if r.Connections() > 0 {
 			next := s.bind(r, now)
 			next.addConnections(r.Connections())

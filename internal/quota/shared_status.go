@@ -56,7 +56,7 @@ func (s *sharedState) poolStatus(p *pool, now int64) report.PoolStatus {
 		BudgetStatus: s.budgetStatus(p.Name, p.Rates, &p.limits[model.Produce].traffic, &p.limits[model.Fetch].traffic, now),
 		Users:        append([]policy.Pattern{}, p.Users...), ClientIDs: append([]policy.Pattern{}, p.ClientIDs...),
 		Weight: p.Weight, Connections: p.connections(), MaxConnections: p.MaxConnections(), RejectedConnections: p.rejected,
-		PoolLimits: report.LimitsOf(&p.Pool), Stored: p.Stored != nil,
+		PoolLimits: report.LimitsOf(&p.Pool), Stored: p.Stored != nil, Namespace: p.Stored != nil && p.Stored.Names != nil,
 	}
 	if p.Request > 0 {
 		nanos := p.request.traffic.Status(s.clock, now)

@@ -12,6 +12,7 @@ import (
 
 	"kaasd/internal/limit"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 	holdings "kaasd/internal/tenant"
@@ -147,4 +148,39 @@ func TestClientIsRejectedForAMinute(t *testing.T) {
 			t.Errorf("after a minute: got %+v, want no rejected client", u)
 		}
 	})
+}
+
+func TestClientsOfADeletedTenantAreForgotten(t *testing.T) {
+	e := newKafka()
+	activate := func(names ...string) {
+		var set *stored.Set
+		for _, name := range names {
+			team, err := stored.Parse(name, map[string]string{"users": name})
+			if err != nil {
+				t.Fatal(err)
+			}
+			set = set.With(name, team)
+		}
+		e.SetPolicy(new(policy.Policy).WithStored(set))
+	}
+	wantUsers := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, c := range e.Usage(time.Now(), report.UsageFilter{}).Clients {
+			got = append(got, c.User)
+		}
+		if diff := cmp.Diff(want, got, cmpopts.SortSlices(strings.Compare)); diff != "" {
+			t.Errorf("users (-want +got):\n%s", diff)
+		}
+	}
+	activate("shop", "bank")
+	for _, user := range []string{"shop", "bank", "alice"} {
+		e.Client(user, "closed").Close()
+	}
+	open := e.Client("shop", "open")
+	activate("bank")
+	wantUsers("alice", "bank", "shop")
+	activate("bank")
+	open.Close()
+	wantUsers("alice", "bank")
 }

@@ -44,6 +44,7 @@ type SharedStatus struct {
 type PoolStatus struct {
 	BudgetStatus
 	Stored              bool             `json:"stored,omitempty"` // a stored tenant, not a pool of the file
+	Namespace           bool             `json:"namespace,omitempty"`
 	Users               []policy.Pattern `json:"users"`
 	ClientIDs           []policy.Pattern `json:"client_ids"`
 	Weight              float64          `json:"weight"`

@@ -7,6 +7,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/tenant"
 )
 
 // StatusFilter selects entities for Status and Top.
@@ -21,6 +22,8 @@ type StatusFilter struct {
 	// quota's kind, user, client ID or IP address.
 	Sort   Order
 	Search string
+
+	Owner *tenant.Name // applies only to topics and groups
 }
 
 // EntityStatus is an entity's quotas and usage.

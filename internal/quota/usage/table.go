@@ -107,6 +107,13 @@ func (t *Table[T]) Disconnect(r *Client[T], now int64) {
 	}
 }
 
+// Forget evicts a record at once, unless it has a connection or was evicted already.
+func (t *Table[T]) Forget(r *Client[T], now int64) {
+	if r.open == 0 && t.records[r.Key] == r {
+		t.evict(r, now)
+	}
+}
+
 // evictLightest evicts a quarter of the disconnected records, which spreads the
 // cost of sorting over many connections.
 func (t *Table[T]) evictLightest(now int64) {

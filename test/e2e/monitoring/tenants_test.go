@@ -51,13 +51,24 @@ func TestUIOfStoredTenants(t *testing.T) {
 		}
 	}
 	browser.check(t, "commandsWork")
+
+	member := newClient(t, secure, "site", kgo.SASL(plain.Auth{User: "web", Pass: "test-secret"}.AsMechanism()), kgo.ConsumeTopics("events"))
+	must(t, member.ProduceSync(t.Context(), &kgo.Record{Topic: "events"}).FirstErr())
+	must(t, member.PollFetches(t.Context()).Err())
+	browser.check(t, "namespace")
+	member.Close()
+	out, err := harness.Command(b.Binary, "tenant", "delete", "web", "--delete-data", "--yes", "--bootstrap-server", b.Address).CombinedOutput()
+	if err != nil {
+		t.Fatalf("tenant delete: %v: %s", err, out)
+	}
+	browser.check(t, "deletedTenant")
 }
 
 // startBrokerWithTenants also returns the address of the listener on which the tenants log in.
 func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 	t.Helper()
 	var users []string
-	for _, name := range []string{"shop", "logs", "billing"} {
+	for _, name := range []string{"shop", "logs", "billing", "web"} {
 		users = append(users, fmt.Sprintf(`{"username": %q, "authType": "plain", "plainPassword": "test-secret"}`, name))
 	}
 	secure := harness.FreeAddress()
@@ -65,7 +76,7 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 	b.Flags = []string{
 		"--listeners", "PLAINTEXT://" + b.Address + ",SASL_PLAINTEXT://" + secure, "--sasl-enabled-mechanisms", "PLAIN",
 		"--credentials-file", writeFile(t, t.TempDir(), "credentials.json", `{"version": 1, "users": [`+strings.Join(users, ",")+`]}`),
-		"--quota-model", "kafka",
+		"--quota-model", "kafka", "--authorizer-class-name", "acl", "--super-users", "User:ANONYMOUS",
 	}
 	must(t, b.Start())
 	t.Cleanup(b.Kill)
@@ -75,6 +86,7 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 		"shop.users": "shop", "shop.prefix": "shop.", "shop.produce": "512KiB", "shop.max_storage": "2GiB",
 		"logs.users": "logs", "logs.max_storage": "1MiB",
 		"billing.users": "billing", "billing.produce": "1MiB", "billing.max_partitions": "10",
+		"web.users": "web", "web.prefix": "web.", "web.namespace": "true",
 	} {
 		configs = append(configs, kadm.AlterConfig{Name: "kaasd.tenant." + key, Value: &value})
 	}
@@ -83,6 +95,10 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 	results, err := kadm.NewClient(operator).AlterBrokerConfigs(t.Context(), configs)
 	must(t, err)
 	must(t, results[0].Err)
+	withoutPrefix := kadm.NewACLs().Allow("User:logs", "User:billing").AllowHosts("*").
+		Topics("logs.events", "billing.events").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll)
+	_, err = kadm.NewClient(operator).CreateACLs(t.Context(), withoutPrefix)
+	must(t, err)
 	return b, secure
 }
 

@@ -101,6 +101,7 @@ export type Share = Shared & TenantName & { weight: number };
 
 export interface Pool extends Rule {
   stored?: boolean;
+  namespace?: boolean;
   users: string[];
   client_ids: string[];
   topics?: string[];

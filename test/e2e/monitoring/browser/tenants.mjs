@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
+import { eventually, fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -43,7 +43,9 @@ export async function noisyApplication(page) {
   await shows(page, "#tenant-summary code", /^kaasd quota set --user shop --client-id-prefix checkout- produce=\d+KiB /);
   await shows(page, "#tenant-summary code", /^kaasd tenant set shop --produce 1MiB /);
   await shows(page, "#tenant-tables h2", /^Applications \(2\)$/);
+  await shows(page, "#tenant-names", /^Topics \(1\) .* shop.events .* Groups \(1\) .* shop.audit classic Empty shop.events: [1-9]/);
   assert.doesNotMatch(await page.innerText("#tenant"), /log-shipper|invoices/);
+  await page.setViewportSize({ width: 1360, height: 1600 });
   await screenshot(page, "tenant-light");
   await page.emulateMedia({ colorScheme: "dark" });
 }
@@ -65,4 +67,22 @@ export async function commandsWork(page) {
   runCommand(await page.locator('#throttled code:has-text("--client-id-prefix")').first().textContent());
   await page.click('#client-table tr:has-text("checkout") a');
   await shows(page, "dialog tr", /^produce \d+ KiB\/s .*prefix.* Kafka API/);
+}
+
+/** @param {Page} page */
+export async function namespace(page) {
+  await page.goto(new URL("#/tenant?pool=logs", page.url()).href);
+  await shows(page, "#tenant-names", /^Topics \(1\) .* logs.events .* No groups/); // owned by its creator
+  await page.goto(new URL("#/tenant?pool=web", page.url()).href);
+  await shows(page, "#tenant-title", /^web stored tenant with a namespace/);
+  await shows(page, "#tenant-names", /^Topics \(1\) .* web.events /);
+  await screenshot(page, "tenant-namespace");
+  await openView(page, "Tenants");
+  await shows(page, "#tenant-table tr", /^web stored tenant with a namespace/);
+}
+
+/** @param {Page} page */
+export async function deletedTenant(page) {
+  await eventually(async () => assert.doesNotMatch(await page.innerText("#tenant-table"), /\bweb\b/));
+  await shows(page, "#tenant-table tr", /^shop stored tenant/);
 }

@@ -1,12 +1,12 @@
 // Groups of every type, highest lag first.
 
-/** @import { Group } from "../schema.js" */
+/** @import { Group, Responses } from "../schema.js" */
 /** @import { Column, Tone } from "../widgets.js" */
 import { get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { count } from "../format.js";
 import { record, samples } from "../history.js";
-import { badge, empty, name, ownedName, rowCount, small, sparkline, strong, table } from "../widgets.js";
+import { badge, card, empty, name, ownedName, rowCount, small, sparkline, strong, table } from "../widgets.js";
 
 const MAX_TOPICS = 3;
 
@@ -38,4 +38,12 @@ export async function showGroups() {
   const placeholder = search ? empty("No group matches", "Try fewer words.") : empty("No groups yet", "A group appears when a consumer joins it.");
   render("group-count", rowCount(groups.length, matched));
   render("group-table", matched > 0 ? table(groups, columns, (g) => g.name) : placeholder);
+}
+
+/** @param {Responses["groups"]} response the groups of one tenant */
+export function tenantGroups({ groups, matched }) {
+  for (const group of groups) record(["lag", group.name], group.lag);
+  const rows = groups.map((g) => ({ ...g, tenant: undefined }));
+  const list = matched > 0 ? table(rows, columns, (g) => g.name) : empty("No groups", "No group counts against this tenant.");
+  return card(`Groups (${rowCount(groups.length, matched)})`, list);
 }

@@ -1,4 +1,4 @@
-// One tenant: what is wrong, its applications, its limits and what it holds.
+// One tenant: what is wrong, its applications, its limits, what it holds, and its topics and groups.
 
 /** @import { Client, Snapshot, TenantName } from "../schema.js" */
 /** @import { TenantRow } from "./tenant_row.js" */
@@ -11,8 +11,10 @@ import { route } from "../links.js";
 import { moreEntries, rejectedEntries, throttledEntries } from "../problems.js";
 import { badge, card, dim, empty, name, rowCount, small } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
+import { tenantGroups } from "./groups.js";
 import { holdingCell } from "./holdings.js";
 import { rateBar, tenantKind, tenantRows, worstState } from "./tenant_row.js";
+import { tenantTopics } from "./topics.js";
 
 const MAX_PROBLEMS = "3";
 const MAX_HOLDERS = "2000"; // a search also finds the names that contain the tenant's
@@ -23,11 +25,14 @@ export async function showTenant(snapshot) {
   const { tenant } = route();
   /** @type {Record<string, string>} */
   const members = tenant.pool === undefined ? { pool: "", user: tenant.user ?? "" } : { pool: tenant.pool };
-  const [total, applications, { tenants }, problems] = await Promise.all([
+  const owned = { owner: tenant.pool ? `pool:${tenant.pool}` : `user:${tenant.user || "_unowned"}`, limit: ROWS };
+  const [total, applications, { tenants }, problems, topics, groups] = await Promise.all([
     get("usage", { ...members, group: "tenant" }),
     get("usage", { ...members, group: "application", limit: ROWS }),
     get("tenants", { search: tenant.pool ?? tenant.user ?? "", limit: MAX_HOLDERS }),
     problemCards(members, snapshot),
+    get("topics", owned),
+    get("groups", owned),
   ]);
   const row = tenantRows(total.clients, tenants, snapshot.policy).find((r) => tenantKey(r) === tenantKey(tenant));
   showTitle(tenant, row);
@@ -35,12 +40,14 @@ export async function showTenant(snapshot) {
   if (!row) {
     render("tenant-summary", h("div", { class: "card" }, empty("No such tenant", "It may have been deleted, or have had no traffic.")));
     render("tenant-tables");
+    render("tenant-names");
     return;
   }
   const { clients, summary } = applications;
   render("tenant-summary", ...problems, card("Limits and use", limitGrid(row)));
   const list = clients.length > 0 ? clientTable(clients, "application") : empty("No applications", "No client of this tenant has connected recently.");
   render("tenant-tables", card(`Applications (${rowCount(clients.length, summary.matched)})`, list));
+  render("tenant-names", tenantTopics(topics), tenantGroups(groups));
   drawCharts(row, clients);
 }
 
@@ -53,7 +60,8 @@ function showTitle({ pool, user = "" }, row) {
   const config = row?.config;
   /** @type {(label: string, patterns?: string[]) => string} */
   const list = (label, patterns = []) => (patterns.length > 0 ? `. ${label}: ${printable(patterns.join(", "))}` : "");
-  const facts = row && small(tenantKind(row), list("Users", config?.users), list("Client IDs", config?.client_ids), list("Topics", config?.topics));
+  const lists = [list("Users", config?.users), list("Client IDs", config?.client_ids), list("Topics", config?.topics)];
+  const facts = row && small(tenantKind(row), ...lists, config?.namespace ? " (members see names without the prefix)" : "");
   render("tenant-title", h("h2", {}, name(pool ?? user), facts), state && badge(state.text, state.tone));
 }
 

@@ -13,6 +13,7 @@ import { resourceName } from "./holdings.js";
 
 /** The resources whose idle entries are evicted at the limit, so that a full one does no harm. */
 const EVICTED = new Set(["fetch_sessions", "fetch_session_bytes", "transactional_ids", "transactional_id_bytes", "producers"]);
+const TRANSIENT = new Set([...EVICTED, "transactions"]);
 
 /**
  * Joins the three responses that describe tenants.
@@ -34,13 +35,16 @@ export function tenantRows(usage, holders, policy) {
   for (const share of policy.tenants) rowOf(share).share = share;
   for (const row of usage) rowOf(row).usage = row;
   for (const holder of holders) if (holder.resources.length > 0) rowOf(holder).held = holder.resources;
-  return [...rows.values()];
+  // Sessions and producer IDs outlast their clients, also those of a deleted tenant.
+  return [...rows.values()].filter((t) => t.pool || t.usage || t.held.some((h) => !TRANSIENT.has(h.resource)));
 }
 
 /** @param {TenantRow} tenant */
-export function tenantKind({ pool, user, config }) {
-  if (!pool) return user === "_unowned" ? "what no tenant owns" : "user in no pool";
-  return `${config?.stored ? "stored tenant" : "pool of the policy file"}${config?.mode === "observe" ? ", observe mode" : ""}`;
+export function tenantKind({ pool, user, usage, config }) {
+  if (user === "_unowned") return "what no tenant owns";
+  if (!pool) return usage ? "user in no pool" : "data of a user without clients";
+  const stored = config?.namespace ? "stored tenant with a namespace" : "stored tenant";
+  return `${config?.stored ? stored : "pool of the policy file"}${config?.mode === "observe" ? ", observe mode" : ""}`;
 }
 
 /**

@@ -6,7 +6,7 @@ import { DIRECTIONS, get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { bytes, count, duration, rate } from "../format.js";
 import { add, record, samples } from "../history.js";
-import { dim, empty, ownedName, rowCount, sparkline, table } from "../widgets.js";
+import { card, dim, empty, ownedName, rowCount, sparkline, table } from "../widgets.js";
 
 const COUNTERS = /** @type {const} */ ({ produce: "received_bytes", fetch: "sent_bytes" });
 const RATE_WINDOW_MS = 11_000;
@@ -61,4 +61,13 @@ export async function showTopics() {
   const placeholder = search ? empty("No topic matches", "Try fewer words.") : empty("No topics yet", 'Create one with "kaasd topic create".');
   render("topic-count", rowCount(topics.length, matched));
   render("topic-table", matched > 0 ? table(topics, columns, (t) => t.name) : placeholder);
+}
+
+/** @param {Responses["topics"]} response the topics of one tenant */
+export function tenantTopics(response) {
+  recordRates(response);
+  const { topics, matched } = response;
+  const rows = topics.map((t) => ({ ...t, tenant: undefined }));
+  const list = matched > 0 ? table(rows, columns, (t) => t.name) : empty("No topics", "No topic counts against this tenant.");
+  return card(`Topics (${rowCount(topics.length, matched)})`, list);
 }
