@@ -69,6 +69,7 @@ func awaitText(t *testing.T, read func() string, patterns ...string) string {
 // atMaxConnections creates the tenant shop, and uses up its connections.
 func (b sharedBroker) atMaxConnections() sharedBroker {
 	shop := b.createTenant("shop", "")
+	awaitText(b.t, func() string { return shop.must("tenant describe") }, `^connections +0 `)
 	for range 3 {
 		shop.connect()
 	}

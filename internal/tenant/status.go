@@ -14,6 +14,8 @@ type Status struct {
 	Limits   Amounts // of the policy; 0 is none
 	Fair     Amounts // the most that each fair budget allows now; 0 where that rule is off
 	Counters Counters
+	// StatusConnections are in the status allowance, and not in Used.
+	StatusConnections int64
 	// RejectedBy names the Cause that made a request fail within the last minute, or is empty.
 	RejectedBy [NumResources]string
 }
@@ -78,6 +80,7 @@ func (l *Ledger) status(a *account) Status {
 		FetchedBytes:  a.traffic[FetchedBytes].Load(),
 		RequestTime:   time.Duration(a.traffic[requestNanos].Load()),
 	}}
+	s.StatusConnections = a.allowance.connections.Load()
 	if pool := a.pool.Load(); pool != nil {
 		s.Limits = pool.Limits
 		s.Observe = pool.Observe

@@ -81,7 +81,8 @@ func (r TenantReports) resources() (all []stored.ResourceStatus) {
 			Rejections: r.Held.Counters.Rejections[resource], Rejecting: r.Held.RejectedBy[resource] != "",
 		}
 		s.PerBroker = r.Clustered && resource == tenant.Connections && s.Limit > 0
-		if s.Used > 0 || s.Limit > 0 || s.Rejections > 0 || s.Rejecting {
+		usesAllowance := resource == tenant.Connections && r.Held.StatusConnections > 0
+		if s.Used > 0 || usesAllowance || s.Limit > 0 || s.Rejections > 0 || s.Rejecting {
 			all = append(all, s)
 		}
 	}
