@@ -22,7 +22,7 @@ func (f *changeFlags) bind(c *cobra.Command) {
 // approve shows a table of changes and reports whether to apply them. It asks for
 // permission to perform the action unless a flag has decided. With JSON output, the table
 // is only a part of the question.
-func (a *app) approve(f changeFlags, action string, changes [][]string) (bool, error) {
+func (a *app) approve(f changeFlags, action string, changes [][]string, notes ...string) (bool, error) {
 	ask := !f.dryRun && !f.yes
 	var w io.Writer = a.out
 	if a.json() {
@@ -32,6 +32,7 @@ func (a *app) approve(f changeFlags, action string, changes [][]string) (bool, e
 		}
 	}
 	output.Table(w, "", changes)
+	a.noteAll(notes)
 	if ask {
 		err := a.confirm(action)
 		return err == nil, err

@@ -145,9 +145,9 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	b.want("tenant list", `NAMESPACE\nbank .* no\nshop .* yes\n`)
 
 	// A tenant with prefixed names becomes a namespace without a copy, and can go back.
-	b.wantWithout("tenant set bank --namespace --dry-run", "cannot name")
+	b.wantWithout("tenant set bank --namespace --dry-run", "would lose")
 	bank.must("topic create bank.bank.twice")
-	b.want("tenant set bank --namespace --dry-run", `cannot name these topics .*: bank\.bank\.twice\n`)
+	b.want("tenant set bank --namespace --dry-run", `user bank would lose all rights on topic bank\.bank\.twice\n`)
 	b.want("tenant set bank --namespace", `bank +namespace +- +true`, `members of bank must now write "orders" for the topic bank\.orders`)
 	bank.want("group describe billing", `orders +0 +1 +1 +0`)
 	bank.wantError("topic create bank.more", exit.Rejected, "begins with the tenant's prefix")
@@ -164,7 +164,7 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	}
 
 	b.must("tenant set bank --namespace")
-	b.want("tenant set bank --prefix b.", `members of bank now see what begins with "b\." instead of "bank\."`)
+	b.want("tenant set bank --prefix b. --redirect", `members of bank now see what begins with "b\." instead of "bank\."`)
 	bank.want("topic list", "no topics")
 
 	file := filepath.Join(b.dir, "tenants.yaml")

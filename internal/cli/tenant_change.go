@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
+	"kaasd/internal/tenantplan"
 	"kaasd/internal/textfile"
 )
 
@@ -23,6 +24,7 @@ type tenantChange struct {
 	*app
 	kafka   client.Options
 	options tenantadmin.Options
+	effects []tenantplan.Effect
 
 	fileFlags clientFileFlags // of create
 	unset     []string        // of set
@@ -33,6 +35,15 @@ func (t *tenantChange) bind(c *cobra.Command) {
 	addKafkaFlags(c, &t.kafka)
 	c.Flags().BoolVar(&t.options.DryRun, "dry-run", false, "check and show the changes without applying them")
 	c.Flags().BoolVar(&t.options.Adopt, "adopt", false, "take over the credentials, ACLs, quotas and data that exist for the users or the prefix")
+	addRedirectFlag(c, &t.options)
+	t.options.Announce = func(plan tenantadmin.Plan) {
+		t.effects = plan.Effects
+		t.noteAll(plan.Notes(t.options))
+	}
+}
+
+func addRedirectFlag(c *cobra.Command, o *tenantadmin.Options) {
+	c.Flags().BoolVar(&o.Redirect, "redirect", false, "go on although the records of connected users would go to other topics")
 }
 
 func newTenantCreate(a *app) *cobra.Command {
@@ -94,6 +105,9 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	} else {
 		t.out.applied = "tenant " + tenant.Name + " was created"
 	}
+	if !tenantplan.HasLimits(tenant.Limits) {
+		defer t.note("note: tenant %s has no limits (add some with kaasd tenant set, such as --produce and --max-storage)", tenant.Name)
+	}
 	admin := tenantadmin.PasswordAdmin(tenant)
 	switch {
 	case len(tenant.Admins) == 0:
@@ -106,6 +120,7 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	if t.json() {
 		return t.printJSON(map[string]any{
 			"tenant": tenantfile.Entry(tenant), "existed": r.Existed, "client_properties": r.ClientProperties, "applied": !t.options.DryRun,
+			"effects": t.effects,
 		})
 	}
 	if r.Existed {
@@ -247,10 +262,6 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 	for _, change := range changes {
 		keys = append(keys, change.Keys()...)
 		t.noteChangedNames(change)
-		t.noteHiddenTopics(ctx, cluster, change)
-	}
-	for _, text := range tenantadmin.Released(ctx, cluster, changes) {
-		t.note("note: %s", text)
 	}
 	if t.options.DryRun {
 		defer t.note("not applied: --dry-run")
@@ -258,7 +269,7 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 		t.out.applied = "the tenants were changed"
 	}
 	if t.json() {
-		return t.printJSON(map[string]any{"changes": keys, "applied": !t.options.DryRun})
+		return t.printJSON(map[string]any{"changes": keys, "effects": t.effects, "applied": !t.options.DryRun})
 	}
 	if len(keys) == 0 {
 		t.printLine("no changes")

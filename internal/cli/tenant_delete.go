@@ -12,21 +12,24 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // tenantDelete implements tenant delete.
 type tenantDelete struct {
 	*app
 	flags      changeFlags
+	options    tenantadmin.Options
 	deleteData bool
 }
 
 type tenantDeleteResult struct {
-	Tenant    string             `json:"tenant"`
-	Applied   bool               `json:"applied"`
-	Delete    []tenantadmin.Item `json:"delete"`
-	Keep      []tenantadmin.Item `json:"keep"`      // data, without --delete-data
-	Remaining []tenantadmin.Item `json:"remaining"` // what could not be deleted
+	Tenant    string              `json:"tenant"`
+	Applied   bool                `json:"applied"`
+	Delete    []tenantadmin.Item  `json:"delete"`
+	Keep      []tenantadmin.Item  `json:"keep"`      // data and its DENY rules, without --delete-data
+	Remaining []tenantadmin.Item  `json:"remaining"` // what could not be deleted
+	Effects   []tenantplan.Effect `json:"effects"`
 }
 
 func newTenantDelete(a *app) *cobra.Command {
@@ -50,21 +53,27 @@ func newTenantDelete(a *app) *cobra.Command {
 	}
 	addKafkaFlags(c, &kafka)
 	d.flags.bind(c)
+	addRedirectFlag(c, &d.options)
 	c.Flags().BoolVar(&d.deleteData, "delete-data", false, "also delete its topics with their records, its groups and its transactional IDs")
 	return c
 }
 
 func (d *tenantDelete) run(ctx context.Context, cluster *client.Cluster, t *stored.Tenant) error {
-	inventory, err := tenantadmin.PlanDeletion(ctx, cluster, t)
+	deletion, err := tenantadmin.PlanDeletion(ctx, cluster, t, d.deleteData)
 	if err != nil {
 		return err
 	}
+	notes := deletion.Plan.Notes(d.options)
+	if err := deletion.Plan.Check(d.options); err != nil {
+		d.noteAll(notes)
+		return err
+	}
 	none := []tenantadmin.Item{}
-	r := tenantDeleteResult{Tenant: t.Name, Delete: none, Keep: none, Remaining: none}
+	r := tenantDeleteResult{Tenant: t.Name, Delete: none, Keep: none, Remaining: none, Effects: deletion.Plan.Effects}
 	rows := [][]string{{"ACTION", "KIND", "NAME", "DETAIL"}}
-	for _, item := range append(inventory.Items(), tenantadmin.Item{Kind: "tenant", Name: t.Name}) {
+	for _, item := range append(deletion.Items, tenantadmin.Item{Kind: "tenant", Name: t.Name}) {
 		action, list := "delete", &r.Delete
-		if item.IsData && !d.deleteData {
+		if deletion.Keeps(item) {
 			action, list = "keep", &r.Keep
 		}
 		*list = append(*list, item)
@@ -74,12 +83,12 @@ func (d *tenantDelete) run(ctx context.Context, cluster *client.Cluster, t *stor
 	if d.deleteData {
 		question += " and all of its records"
 	}
-	r.Applied, err = d.approve(d.flags, question, rows)
+	r.Applied, err = d.approve(d.flags, question, rows, notes...)
 	if err != nil {
 		return err
 	}
 	if r.Applied {
-		r.Remaining, err = tenantadmin.Delete(ctx, cluster, t, d.deleteData)
+		r.Remaining, err = deletion.Run(ctx, d.options)
 		if err != nil {
 			return err
 		}

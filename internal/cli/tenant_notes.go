@@ -54,25 +54,6 @@ func (a *app) noteChangedNames(change tenantadmin.Change) {
 	}
 }
 
-// noteHiddenTopics names the tenant's topics that its new namespace cannot hold.
-func (a *app) noteHiddenTopics(ctx context.Context, cluster *client.Cluster, change tenantadmin.Change) {
-	old, next := change.Old, change.New
-	if old == nil || next.Names == nil || old.Names.Prefix() == next.Names.Prefix() {
-		return
-	}
-	topics, _ := cluster.Topics(ctx) // the change does not depend on the note
-	var hidden []string
-	for _, t := range topics {
-		if strings.HasPrefix(t.Name, next.Prefix) && !next.Names.Contains(kafka.TopicResource(t.Name)) {
-			hidden = append(hidden, t.Name)
-		}
-	}
-	if len(hidden) > 0 {
-		a.note("note: members of %s cannot name these topics in the namespace, and so do not see them: %s",
-			next.Name, strings.Join(hidden, ", "))
-	}
-}
-
 // leftByUser returns notes on what stays when a user's credentials are removed. Call it before
 // that, because the user may be the caller.
 func leftByUser(ctx context.Context, cluster *client.Cluster, user string) (notes []string) {

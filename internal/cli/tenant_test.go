@@ -181,12 +181,12 @@ func TestTenantTakesOverNothingWithoutAdopt(t *testing.T) {
 	old := b.addUser("b")
 	b.must("acl add --user outsider --full-access c.")
 	b.must("quota set --user d.app produce=1MiB")
-	for name, want := range map[string]string{"a": `topic a\.orders`, "b": "credential b", "c": "acl .* and 2 more", "d": `quota user d\.app`} {
+	for name, want := range map[string]string{"a": `topic a\.orders`, "b": "credential b", "c": "acl allow User:outsider", "d": `quota user d\.app`} {
 		b.wantError("tenant create "+name+" --client-properties DIR/new.properties", exit.Failed, "would take over "+want, "--adopt")
 	}
 	b.want("tenant create b --adopt", "user b keeps its password")
 	old.want("tenant describe", "tenant b")
-	b.wantError("tenant set b --prefix a.", exit.Failed, `would take over topic a\.orders \(`)
+	b.wantError("tenant set b --prefix a.", exit.Failed, `would take over topic a\.orders\n`)
 	b.want("tenant set b --prefix a. --adopt", `prefix +b\. +a\.`)
 	old.want("topic list", `a\.orders`)
 }

@@ -19,7 +19,7 @@ func (s Selection) Applicable(acls []ACL) []ACL {
 		if s.permission == kmsg.ACLPermissionTypeDeny && a.Permission != s.permission {
 			return false
 		}
-		rule := a.forBroker()
+		rule := a.ForBroker()
 		// A rule whose host matches no client is listed too, so that it can be found and removed.
 		if selects(s.hosts, a.Host) {
 			rule.Host = kafka.Wildcard
@@ -36,7 +36,8 @@ func (s Selection) Applicable(acls []ACL) []ACL {
 	})
 }
 
-func (a ACL) forBroker() kafka.ACL {
+// ForBroker returns the rule as the broker stores it.
+func (a ACL) ForBroker() kafka.ACL {
 	return kafka.ACL{
 		Type: kafka.ResourceType(a.Type), Name: a.Name, Pattern: kafka.PatternType(a.Pattern), Principal: a.Principal,
 		Host: a.Host, Operation: kafka.Operation(a.Operation), Permission: kafka.Permission(a.Permission),

@@ -28,16 +28,26 @@ func (c *Cluster) ClusterConfig(ctx context.Context, name string) (*string, erro
 
 // BrokerConfig returns one config of a broker, or nil if it has none of that name.
 func (c *Cluster) BrokerConfig(ctx context.Context, id int32, name string) (*string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	configs, err := c.Pin(id).describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{name},
-	})
+	configs, err := c.BrokerConfigs(ctx, id, describeConfigsRequest, name)
 	return configs[name], err
 }
 
+// BrokerConfigs returns the named configs of a broker. Its error says that request has failed.
+func (c *Cluster) BrokerConfigs(ctx context.Context, id int32, request string, names ...string) (Configs, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return c.Pin(id).describeConfigsFor(ctx, request, kmsg.DescribeConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: names,
+	})
+}
+
+const describeConfigsRequest = "the request to describe configs"
+
 func (c *Cluster) describeConfigs(ctx context.Context, resource kmsg.DescribeConfigsRequestResource) (Configs, error) {
-	const request = "the request to describe configs"
+	return c.describeConfigsFor(ctx, describeConfigsRequest, resource)
+}
+
+func (c *Cluster) describeConfigsFor(ctx context.Context, request string, resource kmsg.DescribeConfigsRequestResource) (Configs, error) {
 	req := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{resource}}
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {

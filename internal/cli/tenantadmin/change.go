@@ -1,6 +1,7 @@
 package tenantadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,8 @@ func TenantOf(ctx context.Context, c *client.Cluster, user string) *stored.Tenan
 // Change replaces Old with New. Old is nil for a new tenant, and New for a deleted one.
 type Change struct{ Old, New *stored.Tenant }
 
+func (c Change) name() string { return cmp.Or(c.New, c.Old).Name }
+
 // KeyChange is the change of one key. An empty value is one that is not set.
 type KeyChange struct {
 	Tenant string `json:"tenant"`
@@ -116,17 +119,38 @@ func (c Change) Keys() []KeyChange {
 type Options struct {
 	DryRun bool // only check it
 	Adopt  bool // let a tenant take over what exists for its new users or under its new prefix
+	// Redirect lets a name by which a connected user can write come to mean another topic.
+	Redirect bool
+	// Announce gets the plan before anything is changed, also if the plan stops the change.
+	Announce func(Plan)
 }
 
 // Apply makes all changes or none.
 func Apply(ctx context.Context, c *client.Cluster, changes []Change, o Options) error {
-	if err := check(ctx, c, changes, o.Adopt); err != nil || o.DryRun {
+	if err := check(ctx, c, changes, o); err != nil || o.DryRun {
 		return err
 	}
 	return store(ctx, c, changes)
 }
 
-func check(ctx context.Context, c *client.Cluster, changes []Change, adopt bool) error {
+func check(ctx context.Context, c *client.Cluster, changes []Change, o Options) error {
+	if err := validate(ctx, c, changes); err != nil {
+		return err
+	}
+	plan, err := planOf(ctx, c, changes, "", o)
+	if err != nil {
+		return err
+	}
+	if o.Announce != nil {
+		o.Announce(plan)
+	}
+	if err := plan.Check(o); err != nil || !plan.hasOldBroker || o.Adopt {
+		return err
+	}
+	return rejectTakeover(ctx, c, changes)
+}
+
+func validate(ctx context.Context, c *client.Cluster, changes []Change) error {
 	configs := configsOf(changes)
 	if len(configs) == 0 {
 		return nil
@@ -136,10 +160,7 @@ func check(ctx context.Context, c *client.Cluster, changes []Change, adopt bool)
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "unknown broker property") {
 		return errNotKaasd(c)
 	}
-	if err != nil || adopt {
-		return err
-	}
-	return rejectTakeover(ctx, c, changes)
+	return err
 }
 
 func configsOf(changes []Change) client.Configs {
@@ -161,27 +182,8 @@ func (c Change) keepsOwnership() bool {
 	return c.Old != nil && c.Old.Prefix == c.New.Prefix && slices.Equal(c.Old.Users, c.New.Users)
 }
 
-// Released describes what the changes leave outside their tenants, where the tenant's limits
-// and its deletion no longer reach it.
-func Released(ctx context.Context, c *client.Cluster, changes []Change) (notes []string) {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(change Change) bool { return change.Old == nil || change.keepsOwnership() })
-	if len(changes) == 0 {
-		return nil
-	}
-	all, err := listAll(ctx, c)
-	if err != nil {
-		return []string{fmt.Sprintf("cannot list what the old users and prefix leave behind: %v", err)}
-	}
-	for _, change := range changes {
-		lost := all.filter(func(owns ownership) bool { return owns(change.Old) && !owns(change.New) })
-		if items := lost.Items(); len(items) > 0 {
-			notes = append(notes, fmt.Sprintf("these remain, but no longer belong to tenant %s: %s", change.New.Name, summarize(items)))
-		}
-	}
-	return notes
-}
-
-// rejectTakeover fails if a change gives a tenant something that it does not own yet.
+// rejectTakeover fails if a change gives a tenant something that it does not own yet. It is for
+// brokers that have no plans, and finds only what the caller can list.
 func rejectTakeover(ctx context.Context, c *client.Cluster, changes []Change) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), Change.keepsOwnership)
 	if len(changes) == 0 {
@@ -208,6 +210,9 @@ func store(ctx context.Context, c *client.Cluster, changes []Change) error {
 	configs := configsOf(changes)
 	if len(configs) == 0 {
 		return nil
+	}
+	if err := requireUnchanged(ctx, c, changes); err != nil {
+		return err
 	}
 	if err := c.AlterClusterConfigs(ctx, configs, false); err != nil {
 		return err

@@ -43,7 +43,7 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, file *hand
 		return r, fmt.Errorf("tenant %s already exists, and its %s is %q instead of %q (change it with kaasd tenant set)",
 			t.Name, keys[0].Key, keys[0].Old, keys[0].New)
 	}
-	if err := check(ctx, c, changes, o.Adopt); err != nil {
+	if err := check(ctx, c, changes, o); err != nil {
 		return r, err
 	}
 	needed, err := needsPassword(ctx, c, t, r.Existed && file.IsUnfinished())

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 const (
@@ -26,41 +27,104 @@ const (
 	parallelism = 16
 )
 
-// PlanDeletion checks that the caller may delete t, and lists what belongs to it.
-func PlanDeletion(ctx context.Context, c *client.Cluster, t *stored.Tenant) (Inventory, error) {
-	// The broker reports INVALID_CONFIG for as long as the tenant has credentials or ACLs.
-	err := c.AlterClusterConfigs(ctx, configsOf([]Change{{Old: t}}), true)
-	if err != nil && !errors.Is(err, kerr.InvalidConfig) {
-		return Inventory{}, err
-	}
-	inv, err := inventoryOf(ctx, c, t)
-	if err == nil && c.User() != "" && inv.isMember(t, c.User()) {
-		err = fmt.Errorf("user %s is a member of tenant %s and would lose its login halfway (use a super user)", c.User(), t.Name)
-	}
-	return inv, err
-}
+// Deletion is the planned deletion of a tenant.
+type Deletion struct {
+	Items []Item // what belongs to the tenant
+	Plan  Plan   // the effects that Items does not show
 
-// Delete removes what belongs to t, and then t. It returns what is left: the entries of the
-// broker's files, and what a member that could still log in has created at the last moment.
-func Delete(ctx context.Context, c *client.Cluster, t *stored.Tenant, deleteData bool) (remaining []Item, err error) {
-	d := deletion{c, t, deleteData}
-	if err := d.run(ctx); err != nil {
-		return nil, errors.Join(err, fmt.Errorf("tenant %s is not deleted yet (run the command again to finish)", t.Name))
-	}
-	inv, err := inventoryOf(ctx, c, t)
-	if err != nil {
-		return nil, fmt.Errorf("tenant %s is deleted, but the check for what is left failed: %w", t.Name, err)
-	}
-	return d.due(inv), nil
-}
-
-type deletion struct {
 	c          *client.Cluster
 	tenant     *stored.Tenant
 	deleteData bool
+	keepsData  bool // there is data, and it stays
 }
 
-func (d deletion) run(ctx context.Context) error {
+// PlanDeletion checks that the caller can finish the deletion of t, and says what it does.
+func PlanDeletion(ctx context.Context, c *client.Cluster, t *stored.Tenant, deleteData bool) (Deletion, error) {
+	d := Deletion{c: c, tenant: t, deleteData: deleteData}
+	// The broker reports INVALID_CONFIG for as long as the tenant has credentials or ACLs. The
+	// plan has the other causes.
+	if err := validate(ctx, c, d.changes()); err != nil && !errors.Is(err, kerr.InvalidConfig) {
+		return d, err
+	}
+	inv, err := inventoryOf(ctx, c, t)
+	if err != nil {
+		return d, err
+	}
+	if c.User() != "" && inv.isMember(t, c.User()) {
+		return d, fmt.Errorf("user %s is a member of tenant %s and would lose its login halfway (use a super user)", c.User(), t.Name)
+	}
+	d.Items = inv.Items()
+	cleanup := tenantplan.CleanAccess
+	if deleteData {
+		cleanup = tenantplan.CleanData
+	}
+	d.Plan, err = planOf(ctx, c, d.changes(), cleanup, Options{})
+	if err != nil {
+		return d, err
+	}
+	releasesData := func(e tenantplan.Effect) bool { return e.Kind == tenantplan.Release && e.IsAboutData() }
+	hasData := slices.ContainsFunc(d.Items, func(i Item) bool { return i.IsData }) || slices.ContainsFunc(d.Plan.Effects, releasesData)
+	d.keepsData = hasData && !deleteData
+	if d.keepsData && d.Plan.hasOldBroker && slices.ContainsFunc(inv.acls, isDenial) {
+		return d, fmt.Errorf("kaasd 0.4.0 cannot keep the DENY rules that guard the data of tenant %s "+
+			"(upgrade all brokers, remove those rules, or use --delete-data)", t.Name)
+	}
+	d.Plan.Effects = slices.DeleteFunc(d.Plan.Effects, func(e tenantplan.Effect) bool {
+		return e.Kind == tenantplan.Release && !e.Declared && !e.Names.Hidden
+	})
+	return d, nil
+}
+
+func (d Deletion) changes() []Change { return []Change{{Old: d.tenant}} }
+
+// Keeps reports whether an item stays on purpose.
+func (d Deletion) Keeps(i Item) bool {
+	if i.isDenial {
+		return d.keepsData
+	}
+	return i.IsData && !d.deleteData
+}
+
+// Run removes what belongs to the tenant, and then the tenant. It returns what is left: the entries
+// of the broker's files, and what a member that could still log in has created at the last moment.
+func (d Deletion) Run(ctx context.Context, o Options) (remaining []Item, err error) {
+	// While the command asked, the keys may have changed, or a producer may have connected.
+	if err := requireUnchanged(ctx, d.c, d.changes()); err != nil {
+		return nil, err
+	}
+	d, err = PlanDeletion(ctx, d.c, d.tenant, d.deleteData)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Plan.Check(o); err != nil {
+		return nil, err
+	}
+	if err := d.removeAll(ctx); err != nil {
+		return nil, errors.Join(err, fmt.Errorf("tenant %s is not deleted yet (run the command again to finish)", d.tenant.Name))
+	}
+	inv, err := inventoryOf(ctx, d.c, d.tenant)
+	if err != nil {
+		return nil, fmt.Errorf("tenant %s is deleted, but the check for what is left failed: %w", d.tenant.Name, err)
+	}
+	return d.withDeclaredLogins(slices.DeleteFunc(inv.Items(), d.Keeps)), nil
+}
+
+// withDeclaredLogins adds the members in the credentials file and the settings that no API lists.
+func (d Deletion) withDeclaredLogins(items []Item) []Item {
+	for _, e := range d.Plan.Effects {
+		if e.Kind != tenantplan.Release || e.Of != tenantplan.OfCredential {
+			continue
+		}
+		for _, user := range e.Names.Names {
+			if !slices.ContainsFunc(items, func(i Item) bool { return i.Kind == e.Of && i.Name == user }) {
+				items = append(items, Item{Kind: e.Of, Name: user})
+			}
+		}
+	}
+	return items
+}
+
+func (d Deletion) removeAll(ctx context.Context) error {
 	inv, err := d.untilStable(ctx, d.removeLogins)
 	if err != nil {
 		return err
@@ -70,12 +134,12 @@ func (d deletion) run(ctx context.Context) error {
 	if _, err := d.untilStable(ctx, d.removeState); err != nil {
 		return err
 	}
-	return store(ctx, d.c, []Change{{Old: d.tenant}})
+	return store(ctx, d.c, d.changes())
 }
 
 // awaitDisconnects waits until the members without a credential in inv have no connection. It
 // gives up after a few seconds, because a certificate or an OAuth token needs none.
-func (d deletion) awaitDisconnects(ctx context.Context, inv Inventory) {
+func (d Deletion) awaitDisconnects(ctx context.Context, inv Inventory) {
 	isClosing := func(u stored.UserStatus) bool {
 		return u.Connections > 0 && !slices.ContainsFunc(inv.credentials, func(c credential) bool { return c.user == u.User })
 	}
@@ -87,14 +151,9 @@ func (d deletion) awaitDisconnects(ctx context.Context, inv Inventory) {
 	}
 }
 
-// due returns the items that are to be removed.
-func (d deletion) due(inv Inventory) []Item {
-	return slices.DeleteFunc(inv.Items(), func(i Item) bool { return i.IsData && !d.deleteData })
-}
-
 // untilStable repeats a removal until it has no effect, and returns what is left. The
 // API lists the credentials, quotas and ACLs of the broker's files, but cannot remove them.
-func (d deletion) untilStable(ctx context.Context, remove func(context.Context, Inventory) (bool, error)) (Inventory, error) {
+func (d Deletion) untilStable(ctx context.Context, remove func(context.Context, Inventory) (bool, error)) (Inventory, error) {
 	for range maxRounds {
 		inv, err := inventoryOf(ctx, d.c, d.tenant)
 		if err != nil {
@@ -108,7 +167,10 @@ func (d deletion) untilStable(ctx context.Context, remove func(context.Context, 
 	return Inventory{}, errors.New("the tenant's state keeps coming back (stop the clients that use a certificate, an OAuth token or the credentials file)")
 }
 
-func (d deletion) removeLogins(ctx context.Context, inv Inventory) (bool, error) {
+func (d Deletion) removeLogins(ctx context.Context, inv Inventory) (bool, error) {
+	if err := requireUnchanged(ctx, d.c, d.changes()); err != nil {
+		return false, err
+	}
 	credentials, credentialsErr := each(inv.credentials, kerr.ResourceNotFound, func(c credential) error {
 		_, err := d.c.DeleteScram(ctx, c.user, c.mechanism)
 		return err
@@ -119,13 +181,17 @@ func (d deletion) removeLogins(ctx context.Context, inv Inventory) (bool, error)
 	return credentials || tokens, errors.Join(credentialsErr, tokensErr)
 }
 
-func (d deletion) removeState(ctx context.Context, inv Inventory) (removed bool, err error) {
+func (d Deletion) removeState(ctx context.Context, inv Inventory) (removed bool, err error) {
 	steps := []func(context.Context, Inventory) (bool, error){d.removeGroupConfigs, d.removeQuotas, d.removeACLs}
 	if d.deleteData {
 		// An open transaction can hold offsets, which keep a group from being deleted.
 		steps = slices.Insert(steps, 0, d.removeTransactionalIDs, d.removeGroups, d.removeTopics)
 	}
 	for _, step := range steps {
+		// With other keys, inv can have what now belongs to another tenant.
+		if err := requireUnchanged(ctx, d.c, d.changes()); err != nil {
+			return false, err
+		}
 		changed, err := step(ctx, inv)
 		if err != nil {
 			return false, err
@@ -135,13 +201,13 @@ func (d deletion) removeState(ctx context.Context, inv Inventory) (removed bool,
 	return removed, nil
 }
 
-func (d deletion) removeTransactionalIDs(ctx context.Context, inv Inventory) (bool, error) {
+func (d Deletion) removeTransactionalIDs(ctx context.Context, inv Inventory) (bool, error) {
 	return each(inv.transactionalIDs, kerr.InvalidProducerIDMapping, func(t client.TransactionalID) error {
 		return retry(ctx, func() error { return d.c.DeleteTransactionalID(ctx, t.ID) })
 	})
 }
 
-func (d deletion) removeGroups(ctx context.Context, inv Inventory) (bool, error) {
+func (d Deletion) removeGroups(ctx context.Context, inv Inventory) (bool, error) {
 	return each(inv.groups, kerr.GroupIDNotFound, func(g client.Group) error {
 		return retry(ctx, func() error {
 			if err := d.c.EvictMembers(ctx, g); err != nil {
@@ -152,17 +218,17 @@ func (d deletion) removeGroups(ctx context.Context, inv Inventory) (bool, error)
 	})
 }
 
-func (d deletion) removeTopics(ctx context.Context, inv Inventory) (bool, error) {
+func (d Deletion) removeTopics(ctx context.Context, inv Inventory) (bool, error) {
 	return each(inv.topics, kerr.UnknownTopicOrPartition, func(t client.Topic) error { return d.c.DeleteTopic(ctx, t.Name) })
 }
 
-func (d deletion) removeGroupConfigs(ctx context.Context, inv Inventory) (bool, error) {
+func (d Deletion) removeGroupConfigs(ctx context.Context, inv Inventory) (bool, error) {
 	return each(inv.groupConfigs, kerr.GroupIDNotFound, func(group string) error { return d.c.DeleteGroupConfigs(ctx, group) })
 }
 
 // removeQuotas asks every broker, because each has its own overrides in the user model. There, a
 // removal succeeds for a base quota too, so only a comparison tells whether it had an effect.
-func (d deletion) removeQuotas(ctx context.Context, inv Inventory) (removed bool, err error) {
+func (d Deletion) removeQuotas(ctx context.Context, inv Inventory) (removed bool, err error) {
 	brokers, err := d.c.BrokerIDs(ctx)
 	if err != nil {
 		return false, err
@@ -177,7 +243,7 @@ func (d deletion) removeQuotas(ctx context.Context, inv Inventory) (removed bool
 	return removed, nil
 }
 
-func (d deletion) removeQuotasOf(ctx context.Context, broker *client.Cluster, inv Inventory) (removed bool, err error) {
+func (d Deletion) removeQuotasOf(ctx context.Context, broker *client.Cluster, inv Inventory) (removed bool, err error) {
 	list := func() ([]clientquota.Quota, error) {
 		all, err := broker.DescribeQuotas(ctx, nil)
 		return Inventory{quotas: all, superUsers: inv.superUsers}.of(d.tenant).quotas, err
@@ -201,8 +267,12 @@ func (d deletion) removeQuotasOf(ctx context.Context, broker *client.Cluster, in
 	return !reflect.DeepEqual(before, after), err
 }
 
-func (d deletion) removeACLs(ctx context.Context, inv Inventory) (removed bool, err error) {
-	for acls := range slices.Chunk(inv.acls, aclsPerRequest) {
+func (d Deletion) removeACLs(ctx context.Context, inv Inventory) (removed bool, err error) {
+	due := slices.Clone(inv.acls)
+	if d.keepsData {
+		due = slices.DeleteFunc(due, isDenial)
+	}
+	for acls := range slices.Chunk(due, aclsPerRequest) {
 		done, err := d.c.RemoveACLs(ctx, acls)
 		// POLICY_VIOLATION marks an ACL of the credentials file.
 		if err != nil && !errors.Is(err, kerr.PolicyViolation) {

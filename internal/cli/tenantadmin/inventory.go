@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // Inventory is what the cluster stores for a tenant's users and under its prefix.
@@ -165,24 +166,14 @@ func usersOf(e clientquota.Entity) (users []string) {
 	return users
 }
 
-// ofACL gives a tenant the rules wholly inside its prefix, and the ALLOW rules for and on its
-// members. Other DENY rules are the operator's: one may block a certificate that stays valid.
 func (inv Inventory) ofACL(a aclrule.ACL) ownership {
+	claim := tenantplan.ClaimOfACL(a.ForBroker())
 	return func(t *stored.Tenant) bool {
-		namesMember := func(principal string) bool {
-			user, ok := strings.CutPrefix(principal, kafka.PrincipalUser+":")
-			return ok && user != "*" && inv.isMember(t, user)
-		}
-		switch a.Type {
-		case kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId:
-			if t.Owns(a.Name) {
-				return true
-			}
-		}
-		isOnMember := a.Type == kmsg.ACLResourceTypeUser && a.Pattern == kmsg.ACLResourcePatternTypeLiteral && namesMember(a.Name)
-		return a.Permission == kmsg.ACLPermissionTypeAllow && (isOnMember || namesMember(a.Principal))
+		return t.Owns(claim.Name) || slices.ContainsFunc(claim.Users, func(user string) bool { return inv.isMember(t, user) })
 	}
 }
+
+func isDenial(a aclrule.ACL) bool { return a.Permission == kmsg.ACLPermissionTypeDeny }
 
 // Item is one entry of an Inventory.
 type Item struct {
@@ -190,6 +181,8 @@ type Item struct {
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
 	IsData bool   `json:"-"` // it is deleted only on request
+
+	isDenial bool // it stays for as long as the data does
 }
 
 func (i Item) String() string { return i.Kind + " " + i.Name }
@@ -198,28 +191,28 @@ func (i Item) String() string { return i.Kind + " " + i.Name }
 func (inv Inventory) Items() []Item {
 	items := []Item{}
 	for _, c := range inv.credentials {
-		items = append(items, Item{"credential", c.user, c.mechanism.String(), false})
+		items = append(items, Item{Kind: "credential", Name: c.user, Detail: c.mechanism.String()})
 	}
 	for _, t := range inv.tokens {
-		items = append(items, Item{"delegation-token", t.ID, "owner " + t.Owner, false})
+		items = append(items, Item{Kind: "delegation-token", Name: t.ID, Detail: "owner " + t.Owner})
 	}
 	for _, t := range inv.transactionalIDs {
-		items = append(items, Item{"transactional-id", t.ID, t.State, true})
+		items = append(items, Item{Kind: "transactional-id", Name: t.ID, Detail: t.State, IsData: true})
 	}
 	for _, g := range inv.groups {
-		items = append(items, Item{"group", g.Name, g.Type + ", " + g.State, true})
+		items = append(items, Item{Kind: "group", Name: g.Name, Detail: g.Type + ", " + g.State, IsData: true})
 	}
 	for _, t := range inv.topics {
-		items = append(items, Item{"topic", t.Name, output.Count(int(t.Partitions), "partition", "partitions"), true})
+		items = append(items, Item{Kind: "topic", Name: t.Name, Detail: output.Count(int(t.Partitions), "partition", "partitions"), IsData: true})
 	}
 	for _, group := range inv.groupConfigs {
 		items = append(items, Item{Kind: "group-config", Name: group})
 	}
 	for _, q := range inv.quotas {
-		items = append(items, Item{"quota", q.Entity.String(), strings.Join(slices.Sorted(maps.Keys(q.Values)), ", "), false})
+		items = append(items, Item{Kind: "quota", Name: q.Entity.String(), Detail: strings.Join(slices.Sorted(maps.Keys(q.Values)), ", ")})
 	}
 	for _, a := range inv.acls {
-		items = append(items, Item{Kind: "acl", Name: a.String()})
+		items = append(items, Item{Kind: "acl", Name: a.String(), isDenial: isDenial(a)})
 	}
 	return items
 }

@@ -20,10 +20,15 @@ func retry(ctx context.Context, step func() error) (err error) {
 	for range retryAttempts {
 		err = step()
 		isEarly := errors.Is(err, errNotVisible) || errors.Is(err, kerr.NonEmptyGroup) ||
-			errors.Is(err, kerr.ConcurrentTransactions)
+			errors.Is(err, kerr.ConcurrentTransactions) || isLoading(err)
 		if !isEarly || !ctxtime.Sleep(ctx, retryInterval) {
 			break
 		}
 	}
 	return err
+}
+
+func isLoading(err error) bool {
+	return errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.CoordinatorNotAvailable) ||
+		errors.Is(err, kerr.NotCoordinator)
 }

@@ -13,6 +13,7 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // Status is a tenant's status over all brokers. The fields of stored.Status say how they combine.
@@ -24,7 +25,7 @@ type Status struct {
 
 	Rates        []stored.RateStatus        `json:"rates"`
 	Resources    []stored.ResourceStatus    `json:"resources"`
-	Users        []stored.UserStatus        `json:"users"` // includes SCRAM users without a connection
+	Users        []stored.UserStatus        `json:"users"` // includes known users without a connection
 	Applications []stored.ApplicationStatus `json:"applications"`
 
 	OmittedUsers        int `json:"omitted_users,omitempty"`
@@ -114,11 +115,23 @@ func brokerStatus(ctx context.Context, c *client.Cluster, id int32, tenant strin
 	return s, nil
 }
 
-// addIdleUsers shows which passwords are no longer used, if the caller may list them.
+// addIdleUsers shows which logins are no longer used, if the caller may list them.
 func (s *Status) addIdleUsers(ctx context.Context, c *client.Cluster, t *stored.Tenant) error {
 	if s.OmittedUsers > 0 { // an omitted user would look idle
 		return nil
 	}
+	text, err := c.ClusterConfig(ctx, stored.ConfigName(t.Name, stored.KeyDeclared))
+	var declared tenantplan.List
+	if text != nil { // 0.4.0 does not have it
+		err = json.Unmarshal([]byte(*text), &declared)
+	}
+	if err != nil {
+		return err
+	}
+	for _, user := range declared.Names {
+		s.addUser(stored.UserStatus{User: user})
+	}
+	s.OmittedUsers = declared.More
 	users, err := c.ScramUsers(ctx)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil
