@@ -2,14 +2,13 @@ package auth
 
 import (
 	"net/netip"
-	"slices"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 )
 
 // This file lets package tenantplan compare two states without trying each user on each resource.
-// ClassOf, Reach and Addresses must cover every input of Authorize.
+// ClassOf, Reach and Hosts must cover every input of Authorize.
 
 // At returns an authorizer that always decides by m, and by the current ACLs of the file.
 func (s *Standard) At(m Metadata) *Standard {
@@ -62,15 +61,14 @@ func (s *Standard) Reach(p kafka.Principal, t kafka.ResourceType) (prefixes []st
 	return prefixes
 }
 
-// Addresses returns one address of each host or range in the ACLs that name p.
-func (s *Standard) Addresses(p kafka.Principal) (addrs []netip.Addr) {
+// Hosts returns the ranges of addresses in the ACLs that name p.
+func (s *Standard) Hosts(p kafka.Principal) (ranges []netip.Prefix) {
 	for _, x := range []*Index{s.metadata().ACLIndex(), s.File()} {
 		for a := range x.OfPrincipal(p) {
 			if hosts := kafka.HostRange(a.Host); hosts.IsValid() {
-				addrs = append(addrs, hosts.Addr())
+				ranges = append(ranges, hosts.Masked())
 			}
 		}
 	}
-	slices.SortFunc(addrs, netip.Addr.Compare)
-	return slices.Compact(addrs)
+	return ranges
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -95,8 +96,8 @@ func (c *call) checkRemoval(s tenantplan.State, r tenantplan.Removal) (err error
 			if isRemoved && err == nil && !c.isAuthorized(op, resource) {
 				c.logDenial(op, resource)
 				err = kafka.Errorf(authorizationCodes[resource.Type],
-					"the deletion needs %v on each %s that begins with %q, which %s does not have (add such an ACL, or use a super user)",
-					ops, resource.Type, r.Old.OfName(resource.Name).Prefix, c.principal())
+					"the deletion needs %s on each %s that begins with %q, which %s does not have (add such an ACL, or use a super user)",
+					joinOperations(ops), resource.Type, r.Old.OfName(resource.Name).Prefix, c.principal())
 			}
 		}
 	}
@@ -123,6 +124,14 @@ func (c *call) checkRemoval(s tenantplan.State, r tenantplan.Removal) (err error
 		}
 	}
 	return err
+}
+
+func joinOperations(ops []kafka.Operation) string {
+	var names []string
+	for _, op := range ops {
+		names = append(names, op.String())
+	}
+	return strings.Join(names, " and ")
 }
 
 // redact removes the names that the client may not describe, and gives the others their local form.
@@ -163,8 +172,8 @@ func (c *call) redact(e *tenantplan.Effect) {
 	if !seesConfigs && e.Kind == tenantplan.LimitEnd {
 		e.From, e.Limits = "", ""
 	}
-	if !seesCluster && e.Via != "" && e.Via != tenantplan.ViaToken {
-		e.Via = "from some addresses"
+	if !seesCluster && e.Hosts != "" {
+		e.Hosts = "from some addresses"
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/quota"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 	"kaasd/test/soak"
 )
 
@@ -318,7 +319,7 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message) {
 	kind, name := int8(configBroker), choose(r.rand, "", "", "1")
 	key := stored.ConfigName(choose(r.rand, "red", "green", "new"), choose(r.rand, "users", "admins", "prefix", "produce", "status",
-		"restricted", "protected", "self_service"))
+		"restricted", "protected", "self_service", stored.KeyDeclared))
 	value := choose(r.rand, r.name(), "1MiB", "true")
 	switch r.rand.IntN(6) {
 	case 0:
@@ -341,11 +342,15 @@ func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message
 	return kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{resource}, IncludeSynonyms: true}
 }
 
-// randomTeamKeyRequest changes a key of self_service, often together with another config.
+// randomTeamKeyRequest changes or plans a key of self_service, often together with another config.
 func (r *isolationRun) randomTeamKeyRequest() (kafka.APIKey, int16, codec.Message) {
 	own := choose(r.rand, "@red.restricted", "@red.protected") + choose(r.rand, "=", "+=", "-=") + r.name()
 	other := choose(r.rand, "", "", "", "-@green.protected", "@green.restricted=x", "@red.self_service=true", "@red.users+=blue",
 		"@red.prefix=h", "-message.max.bytes")
+	if r.rand.IntN(3) == 0 {
+		keys := strings.Fields(expandKey(tenantplan.Config + " " + choose(r.rand, own, "@red.protected=*", "@red.restricted=*") + " " + other))
+		return kafka.KeyDescribeConfigs, 4, planRequest(keys)
+	}
 	resource := configOps(configBroker, "", strings.Fields(expandKey(own+" "+other))...)
 	return kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{resource}}
 }

@@ -52,6 +52,12 @@ const (
 	FlagRedirect = "--redirect"
 )
 
+// The values of Effect.Login.
+const (
+	WithToken    = "with a delegation token"
+	WithoutToken = "without a delegation token"
+)
+
 // AnyUser stands for the users outside all tenants that the broker does not know.
 const AnyUser = kafka.Wildcard
 
@@ -61,7 +67,8 @@ type Effect struct {
 	Tenant     string `json:"tenant,omitempty"` // empty if several changes may be the cause
 	Users      List   `json:"users,omitzero"`
 	Connected  List   `json:"connected,omitzero"`   // the Users of a Redirect who can write now
-	Via        string `json:"via,omitempty"`        // the address or kind of login that it is limited to
+	Hosts      string `json:"hosts,omitempty"`      // "from" or "except from", and addresses; empty for all
+	Login      string `json:"login,omitempty"`      // WithToken or WithoutToken; empty for both
 	Operations string `json:"operations,omitempty"` // separated by commas, or "all"
 	Of         string `json:"of,omitempty"`
 	Names      List   `json:"names,omitzero"`
@@ -81,7 +88,10 @@ func (e Effect) IsAboutData() bool {
 
 // String returns the effect as a sentence, which summarizes long lists.
 func (e Effect) String() string {
-	users := strings.TrimSpace(e.Users.describe(OfUser) + " " + e.Via)
+	users := e.Users.describe(OfUser)
+	if only := strings.TrimSpace(e.Login + " " + e.Hosts); only != "" {
+		users += " (" + only + ")"
+	}
 	names := e.Names.describe(e.Of)
 	rights := strings.ReplaceAll(e.Operations, ",", ", ") + " rights on " + names
 	switch e.Kind {

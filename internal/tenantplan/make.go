@@ -79,7 +79,7 @@ func (p *planner) plan() (plan Plan) {
 	p.compareLimits(users)
 	for _, e := range p.effects {
 		if e.Operations != "" && e.Users.IsZero() {
-			continue // it holds only with a Via
+			continue // it holds only for some hosts or logins
 		}
 		e.Users = ListOf(e.Users.Names...)
 		e.Connected = ListOf(e.Connected.Names...)

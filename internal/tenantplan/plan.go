@@ -17,13 +17,13 @@ type Plan struct {
 
 // heading is an Effect without its lists.
 type heading struct {
-	kind                                          Kind
-	tenant, via, operations, of, from, to, limits string
-	declared                                      bool
+	kind                                                   Kind
+	tenant, hosts, login, operations, of, from, to, limits string
+	declared                                               bool
 }
 
 func (e Effect) heading() heading {
-	return heading{e.Kind, e.Tenant, e.Via, e.Operations, e.Of, e.From, e.To, e.Limits, e.Declared}
+	return heading{e.Kind, e.Tenant, e.Hosts, e.Login, e.Operations, e.Of, e.From, e.To, e.Limits, e.Declared}
 }
 
 // Merge adds the effects that another broker has found.

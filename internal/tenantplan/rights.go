@@ -2,118 +2,50 @@ package tenantplan
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 )
 
 // maxSteps bounds the time and memory of a plan. A step compares one caller's rights on one resource.
 const maxSteps = 500_000
 
-// ViaToken is the Via of an effect on delegation tokens only.
-const ViaToken = "with a delegation token"
+// lookupsPerStep is how many list entries can be read in the time of a step.
+const lookupsPerStep = 16
 
 // comparison finds the differences of each class of callers once.
 type comparison struct {
 	*planner
-	anyUserAddrs []netip.Addr
-	byClass      map[[2]class][]*Effect
+	commonHosts hosts // of the rules for all users
+	byClass     map[[2]class][]*Effect
 }
 
 func (p *planner) compareRights(users []*user) {
-	c := comparison{planner: p, anyUserAddrs: p.addresses(AnyUser), byClass: map[[2]class][]*Effect{}}
-	for _, u := range users {
-		c.compareConnections(u)
-	}
+	c := comparison{planner: p, commonHosts: p.hostsOf(AnyUser, hosts{{}}), byClass: map[[2]class][]*Effect{}}
 	// The members of the changed tenants go first, in case the budget runs out.
-	for _, members := range []bool{true, false} {
-		for _, u := range users {
-			if isMember := p.Old.OfUser(u.name) != p.Next.OfUser(u.name); isMember == members {
-				c.compareUser(u)
-			}
+	var others []*user
+	for _, u := range users {
+		old, next := p.Old.OfUser(u.name), p.Next.OfUser(u.name)
+		switch {
+		case old == next:
+			others = append(others, u)
+		case p.budget >= 0:
+			p.compareMembership(u)
+			c.compareUser(u)
+		case len(u.connections) > 0 && !stored.SameView(old, next):
+			c.compareUser(u) // a diverted producer must stop the command
+		}
+	}
+	for _, u := range others {
+		if p.budget >= 0 {
+			c.compareUser(u)
 		}
 	}
 	if p.budget < 0 {
 		p.effect(Effect{Kind: Incomplete})
 	}
-}
-
-func (p *planner) addresses(user string) []netip.Addr {
-	if p.before.authorizer == nil {
-		return nil
-	}
-	return p.before.authorizer.Addresses(kafka.User(user))
-}
-
-// compareConnections finds the running producers that a change would divert, whatever the budget.
-func (c *comparison) compareConnections(u *user) {
-	for _, caller := range u.connections {
-		if c.before.viewOf(caller).names.Prefix() == c.after.viewOf(caller).names.Prefix() {
-			return
-		}
-		if len(c.anyUserAddrs)+len(c.addresses(u.name)) == 0 {
-			caller.Addr = netip.Addr{} // so that all connections are of one class
-		}
-		for _, e := range c.record(u, caller) {
-			if e.Kind == Redirect && e.Of == OfTopic && e.Operations != word(kafka.OpRead) {
-				e.Flag = FlagRedirect
-				e.Connected.add(u.name)
-			}
-		}
-	}
-}
-
-// compareUser tries a user with each address and kind of login that can make a difference.
-func (c *comparison) compareUser(u *user) {
-	if c.budget < 0 {
-		return
-	}
-	c.compareMembership(u)
-	for _, addr := range slices.Concat([]netip.Addr{{}}, c.anyUserAddrs, c.addresses(u.name)) {
-		if c.budget < 0 {
-			return
-		}
-		caller := auth.Caller{Principal: kafka.User(u.name), Addr: addr}
-		c.record(u, caller)
-		if u.hasToken {
-			caller.Delegated = true
-			c.record(u, caller)
-		}
-	}
-}
-
-// record adds a user to the effects on one of its callers, and returns them. An effect that the
-// user has only with that address or with a token says so.
-func (c *comparison) record(u *user, caller auth.Caller) (effects []*Effect) {
-	c.budget--
-	for _, e := range c.differences(caller) {
-		holdsFor := func(addr netip.Addr, delegated bool) bool {
-			return slices.Contains(c.differences(auth.Caller{Principal: caller.Principal, Addr: addr, Delegated: delegated}), e)
-		}
-		switch {
-		case holdsFor(netip.Addr{}, false):
-		case holdsFor(netip.Addr{}, caller.Delegated):
-			e = c.limited(*e, ViaToken)
-		case holdsFor(caller.Addr, false):
-			e = c.limited(*e, "from "+caller.Addr.String())
-		default:
-			e = c.limited(*e, "from "+caller.Addr.String()+" "+ViaToken)
-		}
-		e.Users.add(u.name)
-		effects = append(effects, e)
-	}
-	return effects
-}
-
-// limited returns the plan's effect that is like e, but holds only via something.
-func (p *planner) limited(e Effect, via string) *Effect {
-	p.budget -= len(e.Names.Names)
-	e.Users, e.Connected = List{}, List{}
-	e.Flag = ""
-	e.Via = via
-	return p.effect(e)
 }
 
 // differences returns the plan's effects that hold for a caller. It does not add the user to them.
@@ -140,7 +72,7 @@ func (p *planner) compareViews(before, after view, t resourceType) (effects []*E
 	}
 	prefixes := append(before.reach(t.id), after.reach(t.id)...)
 	names = withPrefixes(names, prefixes)
-	p.budget -= len(names) + len(prefixes)/16
+	p.budget -= len(names) + len(prefixes)/lookupsPerStep
 
 	found := map[Kind]map[rights][]string{}
 	add := func(kind Kind, r rights, name string) {
@@ -195,7 +127,8 @@ func (p *planner) usable(v view, t resourceType, name string) rights {
 		return r
 	}
 	mayCreate := v.allows(kafka.OpCreate, kafka.Cluster) || v.allows(kafka.OpCreate, kafka.TopicResource(name))
-	if mayCreate && p.Image.Broker.AutoCreateTopics {
+	mayAsk := v.allows(kafka.OpDescribe, kafka.TopicResource(name))
+	if mayAsk && mayCreate && p.Image.Broker.AutoCreateTopics {
 		return r
 	}
 	return 0

@@ -43,6 +43,7 @@ func (p *planner) users() []*user {
 	for _, c := range connections {
 		u := add(c.Principal.Name, true)
 		u.connections = append(u.connections, c.Caller)
+		u.hasToken = u.hasToken || c.Delegated
 	}
 	for _, name := range p.Image.ScramUsers() {
 		if !p.RemovesLogins(name) {
