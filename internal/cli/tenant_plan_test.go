@@ -3,9 +3,12 @@ package cli
 import (
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
@@ -73,7 +76,7 @@ func TestTenantDeleteSaysWhatBecomesOpen(t *testing.T) {
 	b := startShared(t, allowEveryone)
 	b.createTenant("shop", "--namespace").must("topic create orders")
 	b.addUser("bob")
-	const open = "user bob and any new user outside a tenant would gain all rights on "
+	const open = "user bob and any new user outside other tenants would gain all rights on "
 	b.want("tenant delete shop --dry-run", open+`topic shop\.orders`, open+"the cluster")
 	b.wantWithout("tenant delete shop --dry-run --delete-data", "on topic")
 }
@@ -197,4 +200,41 @@ func TestAdminSeesTheEffectsOfItsOwnKeys(t *testing.T) {
 	shop.want("tenant set shop --restricted shop.reader", `user shop\.reader would lose all rights on topic orders\n`)
 	shop.want("tenant set shop --protected orders",
 		"user shop and others that this login may not describe would lose delete rights on topic orders\n")
+}
+
+// onRequest is a kgo.HookBrokerWrite.
+type onRequest func(key kmsg.Key)
+
+func (f onRequest) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	f(kmsg.Key(key))
+}
+
+func TestTenantDeleteReadsTheKeysBeforeEachStep(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	for _, tt := range []struct {
+		name string
+		key  kmsg.Key
+		nth  int32
+		left string
+	}{
+		{"early", kmsg.DescribeACLs, 3, "user list"}, // after both plans
+		{"late", kmsg.AlterUserSCRAMCredentials, 1, "topic list"},
+	} {
+		b.createTenant(tt.name, "").must("topic create " + tt.name + ".t")
+		var seen atomic.Int32
+		c := b.connect(kgo.WithHooks(onRequest(func(key kmsg.Key) {
+			if key == tt.key && seen.Add(1) == tt.nth {
+				b.run("tenant set " + tt.name + " --prefix gone-" + tt.name)
+			}
+		})))
+		tenants, err := tenantadmin.Load(t.Context(), c)
+		b.check(err)
+		deletion, err := tenantadmin.PlanDeletion(t.Context(), c, tenants[tt.name], true)
+		b.check(err)
+		if _, err := deletion.Run(t.Context(), tenantadmin.Options{}); err == nil || !strings.Contains(err.Error(), "has changed") {
+			t.Errorf("%s: got %v, want an error about the changed key", tt.name, err)
+		}
+		b.want(tt.left, tt.name)
+	}
 }

@@ -144,8 +144,8 @@ func (e Effect) describeRedirect(users string) string {
 // List is a sorted list of names that may be incomplete. Lists share their Names.
 type List struct {
 	Names  []string `json:"names,omitempty"`
-	More   int      `json:"more,omitempty"`   // at least so many did not fit
-	Hidden bool     `json:"hidden,omitempty"` // there are others, which the caller may not describe
+	More   int      `json:"more,omitempty"`     // at least so many did not fit
+	Hidden bool     `json:"redacted,omitempty"` // there are others, which the caller may not describe
 }
 
 // ListOf returns a list of the distinct names.
@@ -215,7 +215,7 @@ func (l List) describe(noun string) string {
 		parts = append(parts, fmt.Sprintf("%d more", l.More))
 	}
 	if len(names) < len(l.Names) {
-		parts = append(parts, "any new user outside a tenant")
+		parts = append(parts, "any new user outside other tenants")
 	}
 	if l.Hidden {
 		parts = append(parts, "others"+hidden)
