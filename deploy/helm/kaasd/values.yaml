@@ -75,6 +75,11 @@ credentials:
   # Path of the file within the Secret or volume.
   path: credentials.json
 
+# The entries of a version 2 tenant file, such as [{name: shop, namespace: true, produce: 20MiB}].
+# They need authorizer.class.name in config. The brokers apply a change without a restart,
+# except when the list becomes empty or stops being so. Removing an entry deletes no tenant.
+tenants: []
+
 # The quota policy. The broker reloads it without a restart.
 policy:
   content: {}
@@ -100,6 +105,15 @@ serviceAccount:
 service:
   type: ClusterIP
   annotations: {}
+
+# Restricts who can reach the brokers. The HTTP port shows the names and the use of all tenants.
+# Both lists hold NetworkPolicy peers. In cluster mode, only brokers can reach port 9095.
+networkPolicy:
+  enabled: false
+  # Who can reach the listeners. Empty allows all clients.
+  kafkaFrom: []
+  # Who can reach the HTTP port, such as Prometheus. Empty allows no pod; probes still work.
+  httpFrom: []
 
 # An upgrade cannot change these. To enlarge the volume, edit its PersistentVolumeClaim.
 # They do not apply in cluster mode, which keeps only a cache; see cluster.cacheVolume.

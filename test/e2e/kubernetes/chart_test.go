@@ -31,6 +31,8 @@ func TestKubernetes(t *testing.T) {
 	t.Run("TLS with policy and monitoring", c.testFullValues)
 	t.Run("existing Secret and restart", c.testWithoutSync)
 	t.Run("cluster mode", c.testClusterMode)
+	t.Run("tenants on three brokers", c.testTenants)
+	t.Run("NetworkPolicy", c.testNetworkPolicy)
 	t.Run("cluster values", c.testClusterValues)
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
@@ -212,6 +214,13 @@ func (c *cluster) testValues(t *testing.T) {
 		"tls.existingSecret=tls":             "no listener uses it",
 		"credentials.existingSecret=users":   "set only one of sync.enabled",
 		"http.scheme=HTTPS":                  "requires http.existingSecret",
+
+		"tenants[0].name=a":                                      "tenants need an authorizer",
+		"tenants[0].name=a,tenants[0].prodcue=1MiB":              "prodcue",
+		"networkPolicy.httpFrom[0].ipBlock.cidr=192.0.2.0/24":    "require networkPolicy.enabled",
+		"networkPolicy.enabled=true,serviceMonitor.enabled=true": "would block the scrapes",
+
+		`tenants[0].name=a,config.authorizer\.class\.name=acl,config.allow\.everyone\.if\.no\.acl\.found=true`: "cannot be combined",
 
 		"listeners.client.protocol=SASL_SSL,tls.existingSecret=tls,tls.clientCASecret=ca": "no listener asks for a certificate",
 	} {

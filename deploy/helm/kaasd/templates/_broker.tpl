@@ -18,6 +18,10 @@ config:
 {{- with .Values.credentials.volume }}
 credentials: {{ toJson . }}
 {{- end }}
+{{- if .Values.tenants }}
+tenants:
+  configMap: {name: {{ $name }}-tenants}
+{{- end }}
 {{- if or .Values.policy.content .Values.policy.existingConfigMap }}
 policy:
   configMap: {name: {{ .Values.policy.existingConfigMap | default (print $name "-policy") | quote }}}
@@ -66,6 +70,9 @@ tls.client.ca.file: /etc/kaasd/client-ca/ca.crt
 ssl.client.auth: required
 {{- end }}
 {{- end }}
+{{- if $volumes.tenants }}
+tenants.file: /etc/kaasd/tenants/tenants.yaml
+{{- end }}
 {{- if $volumes.policy }}
 quota.policy.file: /etc/kaasd/policy/policy.yaml
 {{- end }}
@@ -94,6 +101,18 @@ http.config.file: /etc/kaasd/http/web.yml
 {{- end -}}
 {{- if and (eq $values.http.scheme "HTTPS") (not $values.http.existingSecret) (not (hasKey $values.config "http.config.file")) -}}
   {{- fail "http.scheme=HTTPS requires http.existingSecret with a web.yml that enables TLS" -}}
+{{- end -}}
+{{- if and $values.tenants (not (include "kaasd.hasAuthorizer" .)) -}}
+  {{- fail "tenants need an authorizer (add \"authorizer.class.name: acl\" and \"super.users: User:admin\" to config; users outside a tenant then need ACLs)" -}}
+{{- else if and $values.tenants (get $values.config "allow.everyone.if.no.acl.found" | toString | lower | eq "true") -}}
+  {{- fail "tenants cannot be combined with allow.everyone.if.no.acl.found (remove it from config)" -}}
+{{- end -}}
+{{- with $values.networkPolicy -}}
+  {{- if and (not .enabled) (or .kafkaFrom .httpFrom) -}}
+    {{- fail "networkPolicy.kafkaFrom and httpFrom require networkPolicy.enabled=true" -}}
+  {{- else if and .enabled $values.serviceMonitor.enabled (not .httpFrom) -}}
+    {{- fail "networkPolicy would block the scrapes of serviceMonitor (add Prometheus to networkPolicy.httpFrom)" -}}
+  {{- end -}}
 {{- end -}}
 {{- $encrypted := false -}}
 {{- $usesClientCA := include "kaasd.hasSSLListener" . -}}

@@ -15,3 +15,15 @@ data:
   policy.yaml: |
     {{- toYaml . | nindent 4 }}
 {{- end }}
+{{- with .Values.tenants }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "kaasd.metadata" (list $ "-tenants") | nindent 2 }}
+data:
+  tenants.yaml: |
+    version: 2
+    tenants:
+      {{- toYaml . | nindent 6 }}
+{{- end }}
