@@ -24,7 +24,7 @@ func (b *Broker) openTenantFile() error {
 	}
 	peers, isCluster := b.backend.(tenantFilePeers)
 	if !isCluster {
-		peers = noPeers{}
+		peers = noPeers{b}
 	}
 	b.tenantFile = source
 	b.tenantApplier = tenantfile.NewApplier(source, tenantFileBroker{peers, b}, b.reg)
@@ -79,18 +79,18 @@ func tenantFileCheck(s *tenantfile.Status) admin.Check {
 type tenantFilePeers interface {
 	IsController() bool
 	Reports(context.Context) ([]tenantfile.Report, error)
-	// planOnOthers calls Handlers.TenantPlan on each other live broker.
-	planOnOthers(context.Context, tenantplan.Request) ([]tenantplan.Plan, error)
+	// planTenants is a handlers.ClusterPlan.
+	planTenants(context.Context, tenantplan.Request) (tenantplan.Plan, error)
 }
 
-type noPeers struct{}
+type noPeers struct{ b *Broker }
 
 func (noPeers) IsController() bool { return true }
 
 func (noPeers) Reports(context.Context) ([]tenantfile.Report, error) { return nil, nil }
 
-func (noPeers) planOnOthers(context.Context, tenantplan.Request) ([]tenantplan.Plan, error) {
-	return nil, nil
+func (n noPeers) planTenants(ctx context.Context, req tenantplan.Request) (tenantplan.Plan, error) {
+	return n.b.handlers.TenantPlan(ctx, req)
 }
 
 // tenantFileBroker implements tenantfile.Broker.
@@ -102,5 +102,5 @@ type tenantFileBroker struct {
 func (t tenantFileBroker) Tenants() *stored.Set { return t.b.metadata.Image().Tenants() }
 
 func (t tenantFileBroker) Store(ctx context.Context, updates tenantfile.Updates) error {
-	return t.b.handlers.StoreFileTenants(ctx, t.b.cfg.TenantsFile, updates, t.planOnOthers)
+	return t.b.handlers.StoreFileTenants(ctx, t.b.cfg.TenantsFile, updates, t.planTenants)
 }

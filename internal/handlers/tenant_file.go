@@ -19,21 +19,23 @@ import (
 
 // This file stores what tenants.file declares, and describes the state of that file.
 
-// PlanOnOthers returns the TenantPlan of each other live broker.
-type PlanOnOthers func(context.Context, tenantplan.Request) ([]tenantplan.Plan, error)
+// ClusterPlan merges the TenantPlan of all live brokers.
+type ClusterPlan func(context.Context, tenantplan.Request) (tenantplan.Plan, error)
 
 // StoreFileTenants implements tenantfile.Broker.Store, with the checks of kaasd tenant apply.
-func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates tenantfile.Updates, others PlanOnOthers) error {
-	image := h.Metadata.Image()
-	edit, _, err := h.planFileTenants(image, updates)
+func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates tenantfile.Updates, planOf ClusterPlan) error {
+	edit, _, err := h.planFileTenants(h.Metadata.Image(), updates)
 	if err != nil {
 		return asObstacle(err)
 	}
-	effects, err := h.effectsOnAllBrokers(ctx, image, edit, updates, others)
-	if err != nil {
-		return err
+	var plan tenantplan.Plan
+	if tenantplan.HasEffects(edit) {
+		plan, err = planOf(ctx, tenantplan.Request{Configs: updates.Values()})
+		if err != nil {
+			return err
+		}
 	}
-	if err := obstacleIn(effects); err != nil {
+	if err := obstacleIn(plan.Effects); err != nil {
 		return err
 	}
 	_, err = h.Metadata.Update(ctx, func(d *metadata.Draft) error {
@@ -49,7 +51,7 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	h.auditTenantEdit(edit, []zap.Field{zap.String("file", path)})
 	audit := watch.NewAudit(h.audit, path)
 	defer audit.Close()
-	for _, e := range effects {
+	for _, e := range plan.Effects {
 		audit.Log("effect of a tenant change", zap.String("tenant", e.Tenant), zap.String("kind", string(e.Kind)),
 			zap.Stringer("effect", e))
 	}
@@ -87,24 +89,6 @@ func (h *Handlers) planFileTenants(m *metadata.Image, updates tenantfile.Updates
 		changes = append(changes, metadata.TenantSet{Name: next.Name, Configs: next.Configs, FromFile: u.FromFile()})
 	}
 	return edit, changes, nil
-}
-
-func (h *Handlers) effectsOnAllBrokers(
-	ctx context.Context, m *metadata.Image, edit stored.Edit, updates tenantfile.Updates, others PlanOnOthers,
-) ([]tenantplan.Effect, error) {
-	if !tenantplan.HasEffects(edit) {
-		return nil, nil
-	}
-	plan, err := h.TenantEffects(ctx, m, edit)
-	if err != nil {
-		return nil, err
-	}
-	// Each broker knows only its own connections, groups and transactional IDs.
-	plans, err := others(ctx, tenantplan.Request{Configs: updates.Values()})
-	for _, other := range plans {
-		plan.Merge(other)
-	}
-	return plan.Effects, err
 }
 
 // asObstacle tells a rejected change from a failure to store it.

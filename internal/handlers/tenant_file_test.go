@@ -19,8 +19,8 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 	}
 	store := func(meanwhile func() error) error {
 		updates := tenantfile.Updates{{Old: r.Metadata.Image().Tenants().Get("a"), Entry: entry}}
-		return r.StoreFileTenants(t.Context(), "f", updates, func(context.Context, tenantplan.Request) ([]tenantplan.Plan, error) {
-			return nil, meanwhile()
+		return r.StoreFileTenants(t.Context(), "f", updates, func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
+			return tenantplan.Plan{}, meanwhile()
 		})
 	}
 

@@ -33,7 +33,7 @@ type Broker interface {
 	Tenants() *stored.Set
 	// IsController reports whether this broker applies the file.
 	IsController() bool
-	// Reports asks each other live broker for its Report. It fails unless all respond.
+	// Reports asks each live broker for its Report. It fails unless all respond.
 	Reports(context.Context) ([]Report, error)
 	// Store commits the updates together. It returns an *Obstacle if kaasd tenant apply would
 	// stop, and ErrOutdated if an Old is no longer the stored tenant.
@@ -239,7 +239,7 @@ func requireSameNames(updates Updates) error {
 
 // command returns the command that overcomes an obstacle, if there is one.
 func (r *round) command(updates Updates, o *Obstacle) string {
-	if o.Cause == Rejected {
+	if o.Cause == Rejected || o.Cause == Waiting {
 		return ""
 	}
 	words := []string{"kaasd tenant apply", textfile.ShellQuote(r.path), "--only", strings.Join(updates.names(), ",")}
