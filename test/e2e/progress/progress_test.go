@@ -22,11 +22,11 @@ func TestThrottledGroupReadsEvenlyInACluster(t *testing.T) {
 	CheckEvenGroup(t, harness.RunWithUsers(t, 2, nil, "--quota-model=kafka", "--quota-window-num=2", "--quota-scope=cluster"))
 }
 
+// The consumers are those that scripts/clients/build.sh builds for the soak.
 func TestEveryClientProgressesUnderAQuota(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
 	programs := filepath.Join(harness.Root(), "scripts", "clients")
-	harness.Run(t, exec.Command(filepath.Join(programs, "build.sh")))
 	classes := harness.Cache("clients", "java-"+harness.KafkaVersion) + ":" + harness.Cache("kafka-clients-"+harness.KafkaVersion, "*")
 	for name, program := range map[string][]string{
 		"java":       harness.Java(classes, "Client").Args,
