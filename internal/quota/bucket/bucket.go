@@ -230,29 +230,22 @@ func (b *Bucket) Assign(rate, burst, balance float64, now int64) (raised bool) {
 	if old.isUnlimited() || differs(old.rate, rate) || differs(float64(old.burst)/old.perUnit, burst) {
 		lim = newLimit(b.meter, rate, model.Rule{PerBroker: true}, now)
 		lim.burst = lim.cost(int(burst))
-		b.adjustLimit(old, lim, now)
+		b.adjustLimit(old, lim)
 	}
 	b.setBalance(lim, balance, now)
 	return lim.rate > old.rate
 }
 
-const (
-	// rateTolerance is the relative change below which a bucket keeps its rateLimit.
-	rateTolerance = 0.02
-	// slotTolerance is the factor by which a rate may rise before fetch slots are void.
-	slotTolerance = 1.5
-)
+// rateTolerance is the relative change below which a bucket keeps its rateLimit.
+const rateTolerance = 0.02
 
 func differs(a, b float64) bool { return math.Abs(a-b) > rateTolerance*b }
 
 // adjustLimit installs a limit that follows a changing share. It leaves zeroAt to the
-// caller.
-func (b *Bucket) adjustLimit(old, lim *rateLimit, now int64) {
-	if lim.rate < old.rate*slotTolerance {
-		lim.id = old.id // frequent small changes must not disturb the round-robin
-	} else {
-		b.schedule.rescale(old, lim, now)
-	}
+// caller. The fetch slots stay valid: with large batches a share rises and falls many times
+// per round, and consumers at the end of the schedule would never reach its front.
+func (b *Bucket) adjustLimit(old, lim *rateLimit) {
+	lim.id = old.id
 	b.limit.Store(lim)
 	old.next.Store(lim)
 }

@@ -60,7 +60,8 @@ func (b *Bucket) fetchDebt(slot *Slot, lim *rateLimit, zero, now int64) (debt in
 		// A consumer that fetches back to back always holds a reservation. Ignore
 		// those, so that it cannot starve a fetch whose slot has started.
 		debt -= lim.cost(int(b.schedule.excess.Load()))
-		if slot.Firm {
+		// A part of a cluster budget may have shrunk since the slot was assigned.
+		if slot.Firm || b.meter.brokers.Load() > 1 {
 			return debt, false
 		}
 	}

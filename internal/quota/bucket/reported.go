@@ -105,7 +105,7 @@ func (b *Bucket) setFraction(fraction float64, now int64) *rateLimit {
 	}
 	lim := newLimit(b.meter, old.configured, model.Rule{Burst: time.Duration(old.burst >> tickShift)}, now)
 	lim.setFraction(fraction)
-	b.adjustLimit(old, lim, now)
+	b.adjustLimit(old, lim)
 	for {
 		zeroAt := b.zeroAt.Load()
 		if zeroAt-now <= 0 || b.zeroAt.CompareAndSwap(zeroAt, old.rescale(lim, zeroAt, now)) {
