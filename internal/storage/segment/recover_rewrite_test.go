@@ -150,3 +150,31 @@ func TestOnlyDamageThatNoKillLeavesShowsLostWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryVerifiesWhatItHasRewritten(t *testing.T) {
+	o := killed(t)
+	file, err := o.FS.OpenWrite(firstSegment)
+	must(t, err)
+	evicted := false
+	o.FS = vfs.ObserveReads(o.FS, func(n int) error {
+		if evicted || n != 6*75 { // the scan's first read has the whole segment
+			return nil
+		}
+		evicted = true
+		_, err := file.WriteAt(make([]byte, 75), 2*75)
+		return err
+	})
+	if got := openLog(t, openStore(t, o), smallSegments()).Offsets().End; got != 2 {
+		t.Errorf("the log ends at %d, want 2", got)
+	}
+}
+
+// A backup's files are new or linked, and a copy of a linked one would defeat the link.
+func TestRecoveryOfABackupRewritesNothing(t *testing.T) {
+	o, fs := backup(t, false)
+	lose(t, o, checkpointFile)
+	source, err := vfs.ReadFile(fs, "/data/"+propertiesFile, maxSmallFileBytes)
+	must(t, err)
+	failCalls(fs, "write orders-0/"+baseName(12)+logSuffix, errDisk)
+	must(t, RecoverCopy(allShared{fs}, o.Dir, source))
+}
