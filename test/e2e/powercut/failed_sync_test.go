@@ -100,7 +100,7 @@ func (n *thinNode) outliveFailedSync(killed bool) {
 		n.failSync(func() { _ = n.Stop() }) // its exit status reports the failure
 	}
 	harness.Must(t, n.Start())
-	n.mustProduce(1000, "later")
+	n.mustProduce(1000, strings.Repeat("later", 1000))
 	if killed {
 		n.Kill()
 	} else {
@@ -114,8 +114,12 @@ func (n *thinNode) outliveFailedSync(killed bool) {
 	harness.Must(t, n.Start())
 }
 
-// checkAcked looks for each acknowledged record in the values of its partition.
-func (n *thinNode) checkAcked(values [thinPartitions][]string) {
+// checkAcked looks for each acknowledged record at its offset.
+func (n *thinNode) checkAcked() {
+	var values [thinPartitions][]string
+	for p := range values {
+		values[p] = n.readCommitted("thin", int32(p))
+	}
 	lost := 0
 	for _, r := range n.acked {
 		if got := values[r.Partition]; r.Offset >= int64(len(got)) || got[r.Offset] != string(r.Value) {
@@ -139,11 +143,7 @@ func TestFailedSyncLosesNothing(t *testing.T) {
 				t.Run(kind+"/"+flush+"/"+stop, func(t *testing.T) {
 					n := startThinNode(t, binary, kind, flush)
 					n.outliveFailedSync(killed)
-					var values [thinPartitions][]string
-					for p := range values {
-						values[p] = n.readCommitted("thin", int32(p))
-					}
-					n.checkAcked(values)
+					n.checkAcked()
 					harness.Must(t, n.Stop())
 					harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
 				})
