@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/setup"
+	"kaasd/internal/config"
 	"kaasd/internal/textfile"
 )
 
@@ -17,8 +18,10 @@ func newInit(a *app) *cobra.Command {
 		Use:   "init [DIR]",
 		Short: "write the configuration of a broker that teams can share",
 		Long: "Write a configuration with SCRAM, ACLs and Kafka's quotas into DIR, or the current\n" +
-			"directory, with a super user and its client file. Nothing is overwritten.",
+			"directory, with a super user and its client file. Nothing is overwritten: beside the\n" +
+			"kaasd.yaml of the package or the image, the configuration is shared.yaml.",
 		Example: `  kaasd init
+  kaasd init /etc/kaasd --tenants-file /etc/kaasd/tenants.yaml
   kaasd init /srv/kaasd --listen :9094 --advertise kafka.example \
     --tls-cert tls.crt --tls-key tls.key --tls-ca ca.crt`,
 		Args: atMostOne("DIR"),
@@ -33,17 +36,27 @@ func newInit(a *app) *cobra.Command {
 				return exit.Usagef("DIR: %v", err)
 			}
 			// An unset shell variable must not turn TLS off.
-			for _, name := range []string{"tls-cert", "tls-key", "tls-ca"} {
-				if f := c.Flag(name); f.Changed && f.Value.String() == "" {
-					return exit.Usagef("--%s must not be empty", name)
-				}
+			if err := rejectEmpty(c, "tls-cert", "tls-key", "tls-ca", "data-dir", "tenants-file"); err != nil {
+				return err
+			}
+			if err := textfile.RejectURL(o.DataDir); err != nil {
+				return exit.Usagef("--data-dir: %v", err)
 			}
 			return a.initBroker(o)
 		},
 	}
-	c.Flags().StringVar(&o.Listen, "listen", "localhost:9092", "host:port of the Kafka listener; :PORT listens on all interfaces")
+	host := "localhost"
+	if a.variables()[config.ImageVariable] != "" {
+		host = "" // a published port does not reach the container's loopback
+	}
+	c.Flags().StringVar(&o.DataDir, "data-dir", "",
+		"data directory, which may hold data (default DIR/data, or the package's)")
+	c.Flags().StringVar(&o.TenantsFile, "tenants-file", "", "file that declares tenants; each gets a client file for its admin")
+	c.Flags().BoolVar(&o.KeepExisting, "keep-existing", false,
+		"accept the files of an earlier run, and add only the logins of new tenants")
+	c.Flags().StringVar(&o.Listen, "listen", host+":9092", "host:port of the Kafka listener; :PORT listens on all interfaces")
 	c.Flags().StringVar(&o.Advertise, "advertise", "", "host or host:port at which clients reach the broker")
-	c.Flags().StringVar(&o.HTTPListen, "http-listen", "localhost:9404", "host:port of the web UI and the metrics; empty disables them")
+	c.Flags().StringVar(&o.HTTPListen, "http-listen", host+":9404", "host:port of the web UI and the metrics; empty disables them")
 	c.Flags().StringVar(&o.SuperUser, "super-user", "admin", "name of the super user")
 	c.Flags().StringVar(&o.CertFile, "tls-cert", "", "PEM certificate chain of the broker; turns TLS on")
 	c.Flags().StringVar(&o.KeyFile, "tls-key", "", "PEM private key, unless it is in the certificate's file")
@@ -68,14 +81,36 @@ func (a *app) initBroker(o setup.Options) error {
 	if r.TLS {
 		encryption = "over TLS"
 	}
-	output.Table(a.out, "", [][]string{
+	rows := [][]string{
 		{"wrote " + asTyped(r.Config), "SCRAM " + encryption + " on " + o.Listen + ", ACLs, Kafka's quotas"},
 		{"wrote " + asTyped(r.Credentials), "the super user " + r.SuperUser},
 		{"wrote " + asTyped(r.ClientProperties), "its client file, with the only copy of its password"},
-	})
+	}
+	if r.Existed {
+		rows = [][]string{{"kept " + asTyped(r.Config), "and all passwords"}}
+	}
+	for _, t := range r.Tenants {
+		rows = append(rows, []string{"wrote " + asTyped(t.ClientProperties), "the login of the admin of tenant " + t.Tenant})
+	}
+	output.Table(a.out, "", rows)
+	if r.Existed {
+		return nil
+	}
+	quoted := func(path string) string { return textfile.ShellQuote(asTyped(path)) }
+	goal := "give a team its share"
+	next := "kaasd tenant create NAME --produce 10MiB"
+	if o.TenantsFile != "" {
+		goal = "see its tenants"
+		next = "kaasd tenant list"
+	}
 	a.printLine("")
-	a.printLine("Start the broker, and then give a team its share:")
-	a.printLine("  kaasd start %s", textfile.ShellQuote(asTyped(r.Config)))
-	a.printLine("  kaasd tenant create NAME --produce 10MiB --command-config %s", textfile.ShellQuote(asTyped(r.ClientProperties)))
+	a.printLine("Start the broker, and then %s:", goal)
+	if r.Service {
+		a.printLine("  mv --backup %s %s", quoted(r.Config), quoted(r.Beside))
+		a.printLine("  systemctl restart kaasd")
+	} else {
+		a.printLine("  kaasd start %s", quoted(r.Config))
+	}
+	a.printLine("  %s --command-config %s", next, quoted(r.ClientProperties))
 	return nil
 }

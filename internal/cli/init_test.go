@@ -31,6 +31,7 @@ func initialized(t *testing.T, dir string) func(*broker.Config) {
 		c.TLS = cfg.TLS
 		c.Access = cfg.Access
 		c.CredentialsFile = cfg.CredentialsFile
+		c.TenantsFile = cfg.TenantsFile
 		c.Quota.Model = cfg.Quota.Model
 	}
 }
@@ -140,4 +141,84 @@ func TestInitAdvertisesAndWarnsAboutAnExposedListener(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", file, text, want)
 		}
 	}
+}
+
+func contentOf(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestInitInTheImageListensOnAllInterfaces(t *testing.T) {
+	dir := t.TempDir()
+	mustRun(t, []string{"KAASD_IMAGE=true"}, "init", dir)
+	text := contentOf(t, dir+"/kaasd.yaml")
+	if !strings.Contains(text, "SASL_PLAINTEXT://:9092") || !strings.Contains(text, `":9404"`) {
+		t.Errorf("got %s, want both ports on all interfaces", text)
+	}
+}
+
+func TestInitBesideAShippedConfiguration(t *testing.T) {
+	t.Parallel()
+	used := t.TempDir()
+	brokertest.Start(t, func(c *broker.Config) { c.DataDir = used })
+	for _, c := range []struct {
+		source, data string
+		flags        []string
+		code         int
+		want         string
+	}{
+		{"image", t.TempDir(), nil, exit.OK, "not copied: num.partitions"},
+		{"package", t.TempDir(), nil, exit.OK, "systemctl restart kaasd"},
+		{"package", used, nil, exit.Failed, "holds a broker's data, so nothing was written"},
+		{"package", used, []string{"--data-dir", used}, exit.OK, "users and ACLs stay valid"},
+	} {
+		dir := t.TempDir()
+		shipped := contentOf(t, "../../deploy/"+c.source+"/kaasd.yaml") + "num.partitions: 3\n"
+		shipped = strings.Replace(shipped, "/var/lib/kaasd", c.data, 1)
+		if err := os.WriteFile(dir+"/kaasd.yaml", []byte(shipped), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		code, stdout, stderr := run(nil, append([]string{"init", dir}, c.flags...)...)
+		if code != c.code || !strings.Contains(stdout+stderr, c.want) || contentOf(t, dir+"/kaasd.yaml") != shipped {
+			t.Fatalf("%+v: got exit %d, or a changed kaasd.yaml: %s%s", c, code, stdout, stderr)
+		}
+		if code == exit.OK && !strings.Contains(contentOf(t, dir+"/shared.yaml"), "data.dir: "+c.data+"\n") {
+			t.Errorf("%+v: shared.yaml has another data directory", c)
+		}
+	}
+}
+
+func TestInitGivesEachDeclaredTenantOneLogin(t *testing.T) {
+	t.Parallel()
+	b := sharedBroker{t: t, dir: t.TempDir()}
+	initWith := func(tenants string, flags ...string) (int, string) {
+		b.check(os.WriteFile(b.dir+"/tenants.yaml", []byte("version: 2\ntenants: ["+tenants+"]"), 0o600))
+		args := []string{"init", b.dir, "--keep-existing", "--tenants-file", b.dir + "/tenants.yaml"}
+		code, _, stderr := run(nil, append(args, flags...)...)
+		return code, stderr
+	}
+	b.check(os.WriteFile(b.as("taken").login, []byte("mine"), 0o600))
+	code, stderr := initWith("{name: shop}, {name: taken}")
+	if entries, _ := os.ReadDir(b.dir); code != exit.Failed || len(entries) != 2 {
+		t.Fatalf("with a client file in the way: got exit %d, %s and files %v", code, stderr, entries)
+	}
+	initWith("{name: shop}, {name: gone}")
+	first := contentOf(t, b.as("shop").login)
+	mustRun(t, nil, "user", "remove", "gone", "--yes", "--file", b.dir+"/credentials.json")
+	const all = "{name: shop}, {name: gone}, {name: bank}"
+	if code, stderr := initWith(all, "--listen", "localhost:1"); code != exit.Failed || !strings.Contains(stderr, "lacks") {
+		t.Errorf("with another flag: got exit %d: %s", code, stderr)
+	}
+	if code, stderr := initWith(all); code != exit.OK || contentOf(t, b.as("shop").login) != first {
+		t.Fatalf("second run: got exit %d, or a new password: %s", code, stderr)
+	}
+	b.address = brokertest.Start(t, initialized(t, b.dir)).SASL
+	for _, name := range []string{"shop", "bank"} {
+		b.as(name).want("tenant describe", "tenant "+name)
+	}
+	b.as("gone").wantError("topic list", exit.Rejected, "authentication failed")
 }

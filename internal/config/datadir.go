@@ -13,8 +13,8 @@ import (
 const (
 	dataDirKey   = "data.dir"
 	imageDataDir = "/var/lib/kaasd"
-	// imageVariable is set by the Dockerfile. On a host, Kafka's directories are not kaasd's to use.
-	imageVariable = "KAASD_IMAGE"
+	// ImageVariable is set by the Dockerfile. On a host, Kafka's directories are not kaasd's to use.
+	ImageVariable = "KAASD_IMAGE"
 )
 
 // kafkaVolume is a usual mount point for data in Kafka's images, and the data directory on it.
@@ -89,7 +89,7 @@ func (l *loader) useKafkaVolume() {
 		return
 	}
 	dir := dirs[max(slices.IndexFunc(dirs, l.holdsData), 0)]
-	if l.sources.Env[imageVariable] == "" || l.holdsData(imageDataDir) {
+	if l.sources.Env[ImageVariable] == "" || l.holdsData(imageDataDir) {
 		l.warnf("data is stored in %s, not on the volume with %s (to use that, stop the broker, move the data there and set KAFKA_LOG_DIRS)", imageDataDir, dir)
 		return
 	}
@@ -113,7 +113,7 @@ func (l *loader) checkOverriddenDataDirs(selected entry, entries []entry) {
 		}
 	}
 	overridden = append(overridden, fallback)
-	if l.sources.Env[imageVariable] != "" {
+	if l.sources.Env[ImageVariable] != "" {
 		overridden = append(overridden, l.mountedKafkaDirs()...)
 	}
 	i := slices.IndexFunc(overridden, func(dir string) bool { return l.holdsData(dir) && !l.sameDir(dir, selected.text) })

@@ -79,7 +79,7 @@ func normalize(name string) string {
 }
 
 // commandVariables are the KAASD_ variables that are not settings.
-var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", "KAASD_PROFILE", imageVariable, overridesVariable}
+var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", "KAASD_PROFILE", ImageVariable, overridesVariable}
 
 // serviceLink matches the variables that Kubernetes injects for a Service, such
 // as KAASD_SERVICE_HOST and KAASD_PORT_9092_TCP_ADDR.

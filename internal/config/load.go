@@ -66,7 +66,7 @@ type loader struct {
 
 func newLoader(s Sources) *loader {
 	l := &loader{sources: s, Config: &Config{Broker: Default(), LogFormat: autoLogFormat, table: Settings(), values: map[string]entry{}}}
-	l.Compat = s.Env[imageVariable] == "compat"
+	l.Compat = s.Env[ImageVariable] == "compat"
 	return l
 }
 

@@ -30,7 +30,7 @@ func (l *loader) readFiles() []entry {
 	if i < 0 {
 		return l.readFile(named)
 	}
-	if l.sources.Env[imageVariable] != "" {
+	if l.sources.Env[ImageVariable] != "" {
 		if paths[i] == bitnami {
 			l.soleFile = bitnami
 		}

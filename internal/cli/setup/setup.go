@@ -1,16 +1,15 @@
 // Package setup writes the files with which a shared broker starts: its configuration,
-// a credentials file with a super user, and that user's client file.
+// a credentials file with a super user, and client files for that user and the tenants' admins.
 package setup
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,8 +19,8 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/clientfile"
 	"kaasd/internal/config"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 	"kaasd/internal/textfile"
 )
 
@@ -32,6 +31,10 @@ type Options struct {
 	Advertise  string // host or host:port; empty lets the broker choose
 	HTTPListen string
 	SuperUser  string
+
+	DataDir      string // empty selects Dir/data, or that of the package or the image
+	TenantsFile  string
+	KeepExisting bool // accept the files of an earlier run, and add only the logins of new tenants
 
 	CertFile, KeyFile string // a certificate turns TLS on
 	CAFile            string // what clients trust
@@ -47,14 +50,25 @@ type Result struct {
 	Bootstrap        string `json:"bootstrap_server"`
 	TLS              bool   `json:"tls"`
 
+	Tenants []TenantLogin `json:"tenants,omitempty"`
+	Existed bool          `json:"existed,omitempty"` // only Tenants are new
+
+	Beside   string   `json:"-"` // the configuration of the package or the image in the same directory
+	Service  bool     `json:"-"` // Beside is the package's
 	Warnings []string `json:"-"`
+
+	created []string
+}
+
+func (r *Result) warnf(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
 }
 
 // superUserName allows names that are safe in super.users and as a file name.
 var superUserName = regexp.MustCompile(`^\w[\w.@-]{0,63}$`)
 
-// Write validates o and writes the files. It replaces nothing, and leaves no file after
-// an error.
+// Write validates o and writes the files. It replaces nothing, and a first run leaves no
+// file after an error.
 func Write(o Options) (Result, error) {
 	if !superUserName.MatchString(o.SuperUser) || o.SuperUser == kafka.Anonymous.Name {
 		return Result{}, exit.Usagef("--super-user: %q must have 1 to 64 letters, digits or . _ @ -, and must not be ANONYMOUS", o.SuperUser)
@@ -68,8 +82,8 @@ func Write(o Options) (Result, error) {
 		return Result{}, err
 	}
 	// The broker resolves a relative path in its working directory, which may be another.
-	for _, path := range []*string{&o.Dir, &o.CertFile, &o.KeyFile} {
-		if *path == "" {
+	for _, path := range []*string{&o.Dir, &o.CertFile, &o.KeyFile, &o.DataDir, &o.TenantsFile} {
+		if *path == "" || path == &o.DataDir && *path == config.InMemory {
 			continue
 		}
 		*path, err = filepath.Abs(*path)
@@ -77,20 +91,21 @@ func Write(o Options) (Result, error) {
 			return Result{}, err
 		}
 	}
-	r := Result{
-		Config: filepath.Join(o.Dir, "kaasd.yaml"), Credentials: filepath.Join(o.Dir, "credentials.json"),
-		ClientProperties: filepath.Join(o.Dir, o.SuperUser+".properties"), DataDir: filepath.Join(o.Dir, "data"),
-		SuperUser: o.SuperUser, Bootstrap: net.JoinHostPort(host, port), TLS: o.CertFile != "", Warnings: o.warnings(),
-	}
-	if err := r.requireAbsent(); err != nil {
+	tenants, err := o.tenants()
+	if err != nil {
 		return Result{}, err
 	}
-	login := clientfile.Login{
-		Comment:   "The super user of a kaasd broker. Keep this file secret.",
-		Bootstrap: r.Bootstrap, Mechanism: kafka.ScramSHA512, User: o.SuperUser, Password: credstore.NewPassword(),
-		TLS: r.TLS, CAs: cas,
+	r := Result{SuperUser: o.SuperUser, Bootstrap: net.JoinHostPort(host, port), TLS: o.CertFile != "", Warnings: o.warnings()}
+	if err := r.choosePaths(o); err != nil {
+		return Result{}, err
 	}
-	return r, r.write(o, login)
+	login := clientfile.Login{Bootstrap: r.Bootstrap, Mechanism: kafka.ScramSHA512, TLS: r.TLS, CAs: cas}
+	if o.KeepExisting && strings.HasPrefix(readConfig(r.Config), ownHeader) {
+		err = r.extend(o, tenants, login)
+	} else {
+		err = r.write(o, tenants, login)
+	}
+	return r, err
 }
 
 var hostName = regexp.MustCompile(`^[\w.-]*$`)
@@ -149,45 +164,74 @@ func (o Options) warnings() (all []string) {
 	return all
 }
 
-// requireAbsent includes the data directory, whose users and ACLs the new broker would inherit.
-func (r Result) requireAbsent() error {
-	for _, path := range []string{r.Config, r.Credentials, r.ClientProperties, r.DataDir} {
-		switch _, err := os.Lstat(path); {
-		case err == nil:
-			return fmt.Errorf("%s already exists, so nothing was written (choose an empty directory)", path)
-		case !errors.Is(err, fs.ErrNotExist):
-			return err
+// extend adds to the files of an earlier run.
+func (r *Result) extend(o Options, tenants []*stored.Tenant, login clientfile.Login) error {
+	r.Existed = true
+	cfg, err := config.Load(config.Sources{File: r.Config})
+	if err != nil {
+		return exit.Wrap(exit.Input, err)
+	}
+	r.DataDir = cmp.Or(o.DataDir, cfg.DataDir)
+	// A new flag, such as --tls-cert, must not seem to be active, or reach a client file.
+	existing := readConfig(r.Config) + "\n"
+	for line := range strings.Lines(r.configText(o)) {
+		key, _, _ := strings.Cut(line, ":")
+		if slices.Contains(flagSettings, key) && !strings.Contains(existing, "\n"+line) {
+			return fmt.Errorf("%s lacks the line %q (repeat the flags of the first run, or edit the file)",
+				r.Config, strings.TrimSpace(line))
 		}
 	}
+	return r.addTenantLogins(tenants, login)
+}
+
+// flagSettings are the settings of configText that depend on Options.
+var flagSettings = []string{
+	"data.dir", "http.listen", "listeners", "advertised.listeners", "tls.cert.file", "tls.key.file", "credentials.file",
+	"tenants.file",
+}
+
+func (r *Result) create(path, text string) error {
+	if err := textfile.Create(path, text); err != nil {
+		return err
+	}
+	r.created = append(r.created, path)
 	return nil
 }
 
-func (r Result) write(o Options, login clientfile.Login) (err error) {
-	scram, err := credstore.NewScram(login.Mechanism, login.Password)
-	if err != nil {
+func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Login) (err error) {
+	if err := r.requireAbsent(o); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return err
 	}
-	var created []string
 	defer func() {
 		if err != nil {
-			for _, path := range created {
+			for _, path := range r.created {
 				os.Remove(path)
 			}
 		}
 	}()
 	// The credentials file is created empty, because Edit would extend one that exists.
-	for _, file := range [][2]string{{r.Credentials, ""}, {r.ClientProperties, login.Text()}, {r.Config, r.configText(o)}} {
-		if err := textfile.Create(file[0], file[1]); err != nil {
+	if err := r.create(r.Credentials, ""); err != nil {
+		return err
+	}
+	login.User = o.SuperUser
+	login.Comment = "The super user of a kaasd broker. Keep this file secret."
+	if err := r.addLogin(r.ClientProperties, login); err != nil {
+		return err
+	}
+	if err := r.addTenantLogins(tenants, login); err != nil {
+		return err
+	}
+	// The configuration comes last, so that KeepExisting does not accept an interrupted run.
+	if err := r.create(r.Config, r.configText(o)); err != nil {
+		return err
+	}
+	if r.Service {
+		if err := r.shareWithService(); err != nil {
 			return err
 		}
-		created = append(created, file[0])
-	}
-	addUser := func(d *credstore.Document) error { return d.Add(login.User, credstore.Change{Scram: &scram}) }
-	if err := credstore.Edit(r.Credentials, false, addUser); err != nil {
-		return err
 	}
 	cfg, err := config.Load(config.Sources{File: r.Config})
 	if err != nil {
@@ -196,14 +240,14 @@ func (r Result) write(o Options, login clientfile.Login) (err error) {
 	return exit.Wrap(exit.Input, broker.CheckFiles(cfg.Broker, zap.NewNop()))
 }
 
-func (r Result) configText(o Options) string {
+func (r *Result) configText(o Options) string {
 	var b strings.Builder
 	set := func(key, value string) { fmt.Fprintf(&b, "%s: %s\n", key, yamlText(value)) }
 	protocol := "SASL_PLAINTEXT://"
 	if r.TLS {
 		protocol = "SASL_SSL://"
 	}
-	b.WriteString("# A shared broker. \"kaasd config init\" prints all other settings.\n")
+	b.WriteString(ownHeader + " \"kaasd config init\" prints all other settings.\n")
 	set("data.dir", r.DataDir)
 	set("http.listen", o.HTTPListen)
 	b.WriteString("\n# Every client logs in with SCRAM-SHA-512.\n")
@@ -219,6 +263,9 @@ func (r Result) configText(o Options) string {
 	b.WriteString("\n# Other users may do only what their tenant or an ACL allows.\n")
 	set("authorizer.class.name", "acl")
 	set("super.users", kafka.User(o.SuperUser).String())
+	if o.TenantsFile != "" {
+		set("tenants.file", o.TenantsFile)
+	}
 	b.WriteString("\n# All of Kafka's client quotas apply, and are kept across restarts.\n")
 	set("quota.model", "kafka")
 	return b.String()

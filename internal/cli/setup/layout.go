@@ -1,0 +1,119 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/config"
+	"kaasd/internal/textfile"
+)
+
+// The beginnings of the configuration files of Write, deploy/package and deploy/image.
+const (
+	ownHeader     = "# A shared broker."
+	packageHeader = "# Settings of the kaasd service."
+	imageHeader   = "# Default settings of the container image."
+)
+
+// readConfig returns "" for a file that cannot be read, which requireAbsent then reports.
+func readConfig(path string) string {
+	const maxSize = 16 << 20
+	text, _ := textfile.Read(path, maxSize)
+	return string(text)
+}
+
+var topLevelKey = regexp.MustCompile(`(?m)^([\w.-]+):`)
+
+// choosePaths puts the configuration beside that of the package or the image, if the directory has one,
+// and keeps its data directory.
+func (r *Result) choosePaths(o Options) error {
+	r.Config = filepath.Join(o.Dir, "kaasd.yaml")
+	r.Credentials = filepath.Join(o.Dir, "credentials.json")
+	r.ClientProperties = filepath.Join(o.Dir, o.SuperUser+".properties")
+	r.DataDir = cmp.Or(o.DataDir, filepath.Join(o.Dir, "data"))
+	text := readConfig(r.Config)
+	r.Service = strings.HasPrefix(text, packageHeader)
+	if !r.Service && !strings.HasPrefix(text, imageHeader) {
+		return nil
+	}
+	r.Beside = r.Config
+	r.Config = filepath.Join(o.Dir, "shared.yaml")
+	shipped, err := config.Load(config.Sources{File: r.Beside})
+	if err != nil {
+		return exit.Wrap(exit.Input, err)
+	}
+	r.DataDir = cmp.Or(o.DataDir, shipped.DataDir)
+	var others []string
+	for _, match := range topLevelKey.FindAllStringSubmatch(text, -1) {
+		if !slices.Contains([]string{"listeners", "http.listen", "data.dir"}, match[1]) {
+			others = append(others, match[1])
+		}
+	}
+	if len(others) > 0 {
+		r.warnf("these settings of %s are not copied: %s", r.Beside, strings.Join(others, ", "))
+	}
+	return nil
+}
+
+// requireAbsent includes the data, whose users and ACLs the new broker would inherit, unless the caller
+// has named its directory.
+func (r *Result) requireAbsent(o Options) error {
+	paths := []string{r.Config, r.Credentials, r.ClientProperties}
+	switch {
+	case o.DataDir == "" && r.Beside == "":
+		paths = append(paths, r.DataDir)
+	case !config.HoldsData(r.DataDir):
+	case o.DataDir == "":
+		return fmt.Errorf("%s holds a broker's data, so nothing was written "+
+			"(to keep its topics, users and ACLs, pass it with --data-dir)", r.DataDir)
+	default:
+		r.warnf("%s holds a broker's data, whose users and ACLs stay valid "+
+			"(review them with kaasd user list and kaasd acl list)", r.DataDir)
+	}
+	for _, path := range paths {
+		switch _, err := os.Lstat(path); {
+		case err == nil:
+			return fmt.Errorf("%s already exists, so nothing was written (choose an empty directory)", path)
+		case !errors.Is(err, fs.ErrNotExist):
+			return err
+		}
+	}
+	return nil
+}
+
+// shareWithService lets the package's service read the broker's files. Client files stay private.
+func (r *Result) shareWithService() error {
+	// As with the package's file, commands of all users read it to find the broker. It holds no secret.
+	if err := os.Chmod(r.Config, 0o644); err != nil {
+		return err
+	}
+	if err := giveToGroup(r.Credentials, "kaasd"); err != nil {
+		r.warnf("the service may be unable to read %s: %v", r.Credentials, err)
+	}
+	return nil
+}
+
+func giveToGroup(path, name string) error {
+	group, err := user.LookupGroup(name)
+	if err != nil {
+		return err
+	}
+	id, err := strconv.Atoi(group.Gid)
+	if err != nil {
+		return err
+	}
+	if err := os.Chown(path, -1, id); err != nil {
+		return err
+	}
+	return os.Chmod(path, 0o640)
+}
