@@ -20,8 +20,8 @@ RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
  && mkdir -p /out/etc/kaasd \
  && cp deploy/image/kaasd.yaml /out/etc/kaasd/kaasd.yaml
 # A new named volume gets the mode of its mount point, so these are writable by any user.
-# All but the first are where Kafka's images keep their data.
-RUN for dir in /var/lib/kaasd /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
+# /srv/kaasd is for the files of "kaasd init". All but the first two are where Kafka's images keep their data.
+RUN for dir in /var/lib/kaasd /srv/kaasd /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
       /kafka /kafka/data /tmp /tmp/kraft-combined-logs /tmp/kafka-logs; do \
       mkdir -p "/out$dir" && chmod 1777 "/out$dir" || exit 1; \
     done

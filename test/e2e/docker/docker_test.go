@@ -15,16 +15,26 @@ import (
 
 const localBroker = "localhost:9092"
 
-func TestDocker(t *testing.T) {
+// enterWithEngine prepares an engine that can build the image. Like sandbox.Enter, it reports whether
+// the caller is the copy of the test in the sandbox.
+func enterWithEngine(t *testing.T) bool {
 	soak.Only(t)
 	if !sandbox.Inside() {
 		run(t, "go", "mod", "download")
 	}
 	if !sandbox.Enter(t) {
-		return
+		return false
 	}
 	startEngine(t)
 	loadBaseImages(t)
+	return true
+}
+
+func TestDocker(t *testing.T) {
+	if !enterWithEngine(t) {
+		return
+	}
+	loadCompatBaseImage(t)
 
 	run(t, "make", "image", "image-sync", "image-compat")
 	version := run(t, "cat", "internal/version/VERSION")
@@ -33,6 +43,7 @@ func TestDocker(t *testing.T) {
 
 	t.Run("run", testRun)
 	t.Run("volumes of another user", testVolumesOfAnotherUser)
+	t.Run("init", testInitInImage)
 	t.Run("compat", testCompat)
 	t.Run("CI service", testCIService)
 	t.Run("mapped port", testMappedPort)
@@ -40,6 +51,9 @@ func TestDocker(t *testing.T) {
 	files, err := filepath.Glob(harness.Root() + "/deploy/compose/*.yaml")
 	harness.Must(t, err)
 	for _, file := range files {
+		if filepath.Base(file) == "teams.yaml" {
+			continue // see TestDockerTeams
+		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			loadServiceImages(t, file)
 			if strings.HasPrefix(filepath.Base(file), "cluster") {

@@ -58,7 +58,7 @@ func debianWith(t *testing.T, programs ...string) standIn {
 	return s
 }
 
-// loadBaseImages loads stand-ins for the images that the Dockerfile names.
+// loadBaseImages loads stand-ins for the images that the Dockerfile's default target names.
 func loadBaseImages(t *testing.T) {
 	goRoot := run(t, "go", "env", "GOROOT")
 	golang := debianWith(t, goRoot+"/bin/go")
@@ -67,6 +67,16 @@ func loadBaseImages(t *testing.T) {
 	golang.changes = []string{"ENV GOTOOLCHAIN=local GOCACHE=" + run(t, "go", "env", "GOCACHE") + " GOPROXY=" + serveModules(t)}
 	golang.load(t, "golang:1.26")
 
+	root := t.TempDir()
+	write(t, root+"/etc/passwd", "nonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n")
+	run(t, "install", "-d", "-m1777", root+"/tmp")
+	run(t, "install", "-d", "-o65532", "-g65532", root+"/home/nonroot")
+	distroless := standIn{root: root, changes: []string{"USER 65532", "WORKDIR /home/nonroot"}}
+	distroless.load(t, "gcr.io/distroless/static-debian13:nonroot")
+}
+
+// loadCompatBaseImage loads the stand-in that the compat image also needs.
+func loadCompatBaseImage(t *testing.T) {
 	// Java and the jars are already there, so the steps that download them have nothing to do.
 	debian := debianWith(t, "unzip")
 	java := run(t, "realpath", "/usr/bin/java")
@@ -80,13 +90,6 @@ func loadBaseImages(t *testing.T) {
 	write(t, debian.root+"/usr/local/bin/apt-get", "#!/bin/sh\n")
 	write(t, debian.root+"/usr/local/bin/mvn", "#!/bin/sh\nmkdir -p /kafka/libs && cp '"+jars+"'/*.jar /kafka/libs/ && touch /kafka/libs/none.pom\n")
 	debian.load(t, "debian:12-slim")
-
-	root := t.TempDir()
-	write(t, root+"/etc/passwd", "nonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n")
-	run(t, "install", "-d", "-m1777", root+"/tmp")
-	run(t, "install", "-d", "-o65532", "-g65532", root+"/home/nonroot")
-	distroless := standIn{root: root, changes: []string{"USER 65532", "WORKDIR /home/nonroot"}}
-	distroless.load(t, "gcr.io/distroless/static-debian13:nonroot")
 }
 
 // serveModules serves this machine's module cache to containers, and returns its URL.

@@ -51,6 +51,7 @@ func TestSystemd(t *testing.T) {
 	write(t, image.root+"/usr/local/bin/sudo", "#!/bin/sh\nexec \"$@\"\n")
 	image.load(t, "systemd")
 	t.Run("install", testInstall)
+	t.Run("init", testInitBesidePackage)
 	t.Run("upgrade", testUpgrade)
 }
 

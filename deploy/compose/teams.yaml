@@ -1,0 +1,76 @@
+# A shared broker with the tenants of teams/tenants.yaml, a Prometheus for the operator, and
+# one for the team shop. The first start generates all passwords. See docs/install.md.
+#   make image && docker compose -f deploy/compose/teams.yaml up
+name: kaasd-teams
+
+x-kaasd: &kaasd
+  image: kaasd:latest
+  pull_policy: never
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges:true]
+  volumes:
+    - config:/srv/kaasd
+    - data:/var/lib/kaasd
+    # A directory, because a mounted file would miss an editor's or Git's new copy.
+    - ./teams:/etc/kaasd/teams:ro
+
+services:
+  # Writes the configuration once, and a login for each new tenant.
+  init:
+    <<: *kaasd
+    build:
+      context: ../..
+    command:
+      - init
+      - /srv/kaasd
+      - --data-dir=/var/lib/kaasd
+      - --tenants-file=/etc/kaasd/teams/tenants.yaml
+      - --keep-existing
+    healthcheck: {disable: true}
+  kaasd:
+    <<: *kaasd
+    depends_on:
+      init: {condition: service_completed_successfully}
+    environment:
+      KAASD_CONFIG: /srv/kaasd/kaasd.yaml
+    working_dir: /srv/kaasd
+    stop_grace_period: 35s # longer than shutdown.timeout
+    # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
+    ports:
+      - "127.0.0.1:9092:9092"
+      - "127.0.0.1:9404:9404" # shows all tenants
+  prometheus:
+    image: prom/prometheus:latest
+    command: ["--config.file=/etc/prometheus/prometheus.yaml"]
+    ports:
+      - "127.0.0.1:9090:9090"
+    volumes:
+      - ../prometheus:/etc/prometheus:ro
+
+  # A team can run these two anywhere, with only its own client file in place of the volume.
+  shop-metrics:
+    <<: *kaasd
+    depends_on:
+      kaasd: {condition: service_started}
+    command:
+      - tenant
+      - metrics
+      - --command-config=/srv/kaasd/shop.properties
+      - --bootstrap-server=kaasd:9092
+      - --listen=:9405
+    restart: on-failure
+    healthcheck: {disable: true}
+    volumes:
+      - config:/srv/kaasd:ro
+  shop-prometheus:
+    image: prom/prometheus:latest
+    command: ["--config.file=/etc/prometheus/prometheus-shop.yaml"]
+    ports:
+      - "127.0.0.1:9091:9090"
+    volumes:
+      - ../prometheus:/etc/prometheus:ro
+
+volumes:
+  config: # kaasd.yaml, credentials.json and all client files
+  data:
