@@ -28,7 +28,7 @@ var storedFormats = []storedFormat{
 	{`txn\.recordVersion`, `^__kaasd_transactions-0/.*\.log$`, versionOfFirstRecord},
 	{`credstore\.ACLVersion`, `^credentials.json$`, versionInText(`"version":\s*(\d+)`)},
 	{`quota/policy\.version`, `^policy.yaml$`, versionInText(`(?m)^version: (\d+)`)},
-	{`cli/tenantadmin\.fileVersion`, `^tenants.yaml$`, versionInText(`(?m)^version: (\d+)`)},
+	{`tenant/tenantfile\.(file|defaults)Version`, `^tenants.yaml$`, versionInText(`(?m)^version: (\d+)`)},
 	{`cluster/registry\.(format|Max)Version`, `^etcd/cluster$`, versionInText(`"version":(\d+)`)},
 	{`cluster/heartbeat\.formatVersion`, `^etcd/heartbeat$`, versionInText(`^(\d+) `)},
 	{`metadata/sharedlog\.formatVersion`, `^bucket/image/`, versionAt(0)},

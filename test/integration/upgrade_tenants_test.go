@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/test/released"
@@ -110,4 +111,32 @@ func (x tenantFixtures) recordInCluster(p *program) {
 	s.copyKeys(t, files, etcdDir, 0)
 	s.copyObjects(t, files)
 	writeFixture(p, x.name+"-cluster", files, state)
+}
+
+// TestReleasedDeclaredTenants opens version 2 of the tenant file, with a data directory that has
+// applied it. A later change survives the start only if what was last applied is still readable.
+func TestReleasedDeclaredTenants(t *testing.T) {
+	if r, ok := released.Recording(); ok && r.Since("0.5.0") {
+		recordDeclaredTenants(newProgram(t, r))
+	}
+	t.Parallel()
+	forEachFixture(t, "declared-tenants.zip", func(t *testing.T, f fixture) {
+		dir := f.extract(t)
+		withFile := func(c *broker.Config) { c.TenantsFile = filepath.Join(dir, "tenants.yaml") }
+		b := brokertest.Start(t, fixtureOptions, withDataDir(filepath.Join(dir, "data")), withFile)
+		expectLines(t, describeTenantState(t, b.Plain), f.state(t))
+	})
+}
+
+func recordDeclaredTenants(p *program) {
+	const text = "version: 2\ntenants:\n  - {name: shop, namespace: true, produce: 20MiB, protected: []}\n"
+	t, dir, settings := p.t, p.t.TempDir(), fixtureSettings()
+	settings["tenants.file"] = filepath.Join(dir, "tenants.yaml")
+	settings["data.dir"] = filepath.Join(dir, "data")
+	noErrors(t, os.WriteFile(settings["tenants.file"], []byte(text), 0o600))
+	n := p.start(settings)
+	noErrors(t, dial(t, n.plain).alterTenants("shop.produce=1MiB;shop.protected=orders", false))
+	state := describeTenantState(t, n.plain)
+	noErrors(t, n.Stop(), os.RemoveAll(filepath.Join(settings["data.dir"], ".control")))
+	writeFixture(p, "declared-tenants", os.DirFS(dir), state)
 }
