@@ -63,7 +63,7 @@ func TestGuides(t *testing.T) {
 		{"tenants#Give a team its share", "", []string{
 			`wrote shop.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop +produce +1MiB +20MiB`,
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
-			`delete +topic +shop.orders`, `deleted tenant shop`,
+			`delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
 		{"tenants#Give a team its own Kafka", shared, []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*(512 ?MiB|536870912)`}},

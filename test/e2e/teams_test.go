@@ -32,7 +32,7 @@ func TestTwoTeams(t *testing.T) {
 			t.Parallel()
 			s := startTeams(t, brokers)
 			s.kaasd("admin", "tenant create shop --produce 20MiB")
-			s.kaasd("admin", "tenant create bank --produce 20MiB")
+			s.kaasd("admin", "tenant create bank --produce 20MiB --self-service")
 			stopLedger := s.startLedger()
 
 			s.kafkaConfigs("admin", "--alter --entity-type brokers --entity-default --add-config kaasd.tenant.shop.produce=1MiB")
@@ -48,7 +48,10 @@ func TestTwoTeams(t *testing.T) {
 			stopLedger()
 			s.wantTraces("shop", false)
 
+			s.kafkaConfigs("bank", "--alter --entity-type brokers --entity-default --add-config "+
+				"kaasd.tenant.bank.protected=[pay*,other],kaasd.tenant.bank.restricted=bank.ro")
 			s.restart()
+			s.checkKeysOfBank()
 			s.wantTraces("shop", false)
 			s.want(s.kaasd("admin", "tenant delete bank --dry-run"), `transactional-id +bank\.ledger`, `group +bank\.audit`)
 			s.wantNoFilesOrMetrics("shop")
@@ -195,6 +198,19 @@ func (s *teams) limitNoisyApplication() {
 	// The advised rate would take ten seconds to use up its burst.
 	s.kaasd("shop", advice[1]+" produce=50KiB")
 	describe(`checkout-\* +shop\.app +2 .* by a produce quota of 50\.0 KiB/s`)
+}
+
+// checkKeysOfBank tries what restricted and protected forbid, and then lifts the protection.
+func (s *teams) checkKeysOfBank() {
+	s.kaasd("bank", "user add bank.ro --generate --wait --client-properties bank.ro.properties")
+	for user, want := range map[string]string{"admin": "is protected", "bank.ro": "TOPIC_AUTHORIZATION_FAILED"} {
+		out, err := s.command("topic delete bank.payments --yes --command-config " + s.login(user)).CombinedOutput()
+		if err == nil {
+			s.t.Fatalf("%s has deleted the topic", user)
+		}
+		s.want(string(out), want)
+	}
+	s.kaasd("bank", "tenant set bank --unset protected")
 }
 
 // wantTraces checks whether any listing of the Kafka API contains a name.
