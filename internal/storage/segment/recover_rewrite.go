@@ -63,7 +63,7 @@ func (r *recovery) rewriteSegment(seg *segment, w *scanner, pos int64) error {
 // but it may have failed or never run.
 func (r *recovery) rewriteTopicID() error {
 	m := r.l.checkpointed
-	synced := m != nil && (m.fullySynced() || m.recoveryPoint > m.start)
+	synced := m != nil && m.recoveryPoint > 0
 	if !r.l.store.live || !r.st.dirExists || synced {
 		return nil
 	}

@@ -178,3 +178,23 @@ func TestRecoveryOfABackupRewritesNothing(t *testing.T) {
 	failCalls(fs, "write orders-0/"+baseName(12)+logSuffix, errDisk)
 	must(t, RecoverCopy(allShared{fs}, o.Dir, source))
 }
+
+// After a failed first append, the checkpoint has a log that is empty and was never synced.
+func TestTopicIDOfLogThatWasCheckpointedEmptyIsSynced(t *testing.T) {
+	fs := vfs.NewCrash("/data")
+	o := testOptions(fs, "/data")
+	s := openStore(t, o)
+	failCalls(fs, "write orders-0/0", errDisk)
+	if _, err := openLog(t, s, defaultConfig()).Append(batch(1, 0, "x"), noon); err == nil {
+		t.Fatal("the append did not fail")
+	}
+	fs.Fail(nil)
+	must(t, s.checkpoint())
+	kill(s)
+	s = openStore(t, o)
+	appendBatch(t, openLog(t, s, defaultConfig()), batch(1, 0, "x"))
+	stop(t, s)
+	if id, err := readMetadata(fs.AfterPowerCut(0), "/data/orders-0"); err != nil || id != ordersID {
+		t.Errorf("got topic ID %s and %v, want %s", id, err, ordersID)
+	}
+}
