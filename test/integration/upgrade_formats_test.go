@@ -24,6 +24,7 @@ var storedFormats = []storedFormat{
 	{`storage\.Format\d+`, `^meta.properties$`, versionInText(`(?m)^version=(\d+)`)},
 	{`storage/segment\.checkpointTitle`, `^checkpoint$`, versionInText(`^kaasd checkpoint (\d+)`)},
 	{`storage/producer\.snapshotVersion`, `\.snapshot$`, versionAt(1)},
+	{`storage/producer\.timesVersion`, `/producer-times$`, versionAt(1)},
 	{`group\.recordVersion`, `^__kaasd_groups-0/.*\.log$`, versionOfFirstRecord},
 	{`txn\.recordVersion`, `^__kaasd_transactions-0/.*\.log$`, versionOfFirstRecord},
 	{`credstore\.ACLVersion`, `^credentials.json$`, versionInText(`"version":\s*(\d+)`)},

@@ -125,6 +125,8 @@ func TestReleasedDeclaredTenants(t *testing.T) {
 		withFile := func(c *broker.Config) { c.TenantsFile = filepath.Join(dir, "tenants.yaml") }
 		b := brokertest.Start(t, fixtureOptions, withDataDir(filepath.Join(dir, "data")), withFile)
 		expectLines(t, describeTenantState(t, b.Plain), f.state(t))
+		records := newProgram(t, released.Current).mustRun("", "topic", "consume", "shop.orders", "--bootstrap-server", b.Plain)
+		expectLines(t, string(records), "order\n")
 	})
 }
 
@@ -136,6 +138,8 @@ func recordDeclaredTenants(p *program) {
 	noErrors(t, os.WriteFile(settings["tenants.file"], []byte(text), 0o600))
 	n := p.start(settings)
 	noErrors(t, dial(t, n.plain).alterTenants("shop.produce=1MiB;shop.protected=orders", false))
+	p.mustRun("", "topic", "create", "shop.orders", "--config", "retention.ms=-1", "--bootstrap-server", n.plain)
+	p.mustRun("order\n", "topic", "produce", "shop.orders", "--bootstrap-server", n.plain) // leaves a producer-times file
 	state := describeTenantState(t, n.plain)
 	noErrors(t, n.Stop(), os.RemoveAll(filepath.Join(settings["data.dir"], ".control")))
 	writeFixture(p, "declared-tenants", os.DirFS(dir), state)
