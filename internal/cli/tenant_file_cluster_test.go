@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/kafka"
 )
 
@@ -30,6 +31,7 @@ func TestTenantFileInACluster(t *testing.T) {
 
 	copyTo(second, 1, 2)
 	b.awaitList(`(?s)shop +shop,kim .*broker 3 has another tenant file`)
+	b.wantError("tenant delete old --dry-run", exit.Rejected, `declares tenant "old"`)
 	copyTo(second, 3)
 	b.awaitList(`shop +shop .*\n.*tenant old is pending: it is no longer`)
 	b.must("tenant delete old --yes")

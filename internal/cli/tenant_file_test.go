@@ -150,7 +150,8 @@ func TestTenantFileTakesDeclaredLoginsButDivertsNone(t *testing.T) {
 	b.declare("name: ads", "name: shop, namespace: true", "name: legacy, namespace: true")
 	b.restart()
 	b.want("tenant describe shop", "as the tenant file declares")
-	b.awaitList(`tenant legacy is pending: .*invoices.*--redirect`)
+	b.must(b.awaitList(`tenant legacy is pending: .*invoices` + finishingCommand))
+	b.awaitList(nothingPending)
 }
 
 func TestConfigValidateChecksTheTenantFile(t *testing.T) {
