@@ -143,5 +143,7 @@ func testInitBesidePackage(t *testing.T) {
 	equal(t, "the package's settings", shell(t, "cat "+settings), shipped)
 	shell(t, documented(t, "sudo mv ")+"; "+documented(t, "sudo systemctl restart "))
 	equal(t, "modes", shell(t, "cd /etc/kaasd; stat -c '%a %G' credentials.json shop.properties"), "640 kaasd\n600 root")
-	shell(t, "kaasd topic create orders --command-config /etc/kaasd/shop.properties; test -d /var/lib/kaasd/shop.orders-0")
+	shell(t, "kaasd topic create orders --command-config /etc/kaasd/shop.properties")
+	shell(t, "echo first | kaasd topic produce orders --command-config /etc/kaasd/shop.properties")
+	expect(t, shell(t, "ls /var/lib/kaasd"), "shop.orders-0")
 }
