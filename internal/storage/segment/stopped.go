@@ -1,11 +1,15 @@
 package segment
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
+	"path/filepath"
 	"time"
 
 	"go.uber.org/zap"
@@ -97,13 +101,40 @@ func (d *Stopped) Log(p storage.Partition) (*Log, error) {
 	}
 	l := opened.(*Log)
 	if err := l.ready(); err != nil {
-		return nil, fmt.Errorf("%s needs repair (run `kaasd storage verify`): %w", l.dir(), err)
+		// For missing data, err only says why a read-only directory cannot be repaired.
+		return nil, fmt.Errorf("%s needs repair (run `kaasd storage verify`): %w", l.dir(), cmp.Or(d.missingData(l), err))
 	}
 	if m, o := l.checkpointed, l.offsets(); m != nil && (o.Start != m.start || o.End != m.end || l.Size() != m.bytes) {
 		return nil, fmt.Errorf("%s has %d bytes with offsets %d to %d, but had %d bytes with offsets %d to %d at shutdown",
 			l.dir(), l.Size(), o.Start, o.End, m.bytes, m.start, m.end)
 	}
 	return l, nil
+}
+
+// missingData returns an error if the files of a log are known to hold less than at shutdown.
+func (d *Stopped) missingData(l *Log) error {
+	names, err := d.store.o.FS.ReadDir(l.dir())
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.New("the directory is missing")
+	}
+	if err != nil || l.checkpointed == nil {
+		return nil
+	}
+	var total int64
+	for _, name := range names {
+		if filepath.Ext(name) != logSuffix {
+			continue
+		}
+		size, err := d.store.o.FS.Stat(filepath.Join(l.dir(), name))
+		if err != nil {
+			return nil
+		}
+		total += size
+	}
+	if total < l.checkpointed.bytes {
+		return fmt.Errorf("its segments have only %d of %d bytes", total, l.checkpointed.bytes)
+	}
+	return nil
 }
 
 // Exported is one segment of a stopped log. Its batches have not been verified.
