@@ -173,3 +173,16 @@ func TestConfigValidateChecksTheTenantFile(t *testing.T) {
 		}
 	}
 }
+
+func TestTenantFileIsRecognizedInPlaceOfTheSettings(t *testing.T) {
+	for _, text := range []string{
+		"version: 2\r\ntenants: # teams\r\n  - {name: a}\r\n",
+		`{"tenants": [{"name": "a", "users": ["a"]}]}`,
+		"quota.model: kafka\ntenants:\n- name: a\n",
+	} {
+		code, _, stderr := run(nil, "config", "validate", writeFile(t, text))
+		if code != exit.Input || !strings.Contains(stderr, "--tenants-file") {
+			t.Errorf("%q: got exit %d and %s, want advice to use --tenants-file", text, code, stderr)
+		}
+	}
+}

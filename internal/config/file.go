@@ -27,11 +27,19 @@ func (l *loader) readFile(named string) []entry {
 	}
 	l.File = path
 	entries, err := parseFile(path, data)
+	if err != nil && tenantList.Match(data) {
+		entries = nil
+		err = fileErrorf("%s: expected the broker's settings, but this has a list of tenants "+
+			"(keep that in its own file, and name it with tenants.file or --tenants-file)", path)
+	}
 	if l.check(err) && len(entries) == 0 {
 		l.warnf("%s contains no settings", path)
 	}
 	return entries
 }
+
+// tenantList matches the start of a tenant file's list, in YAML or JSON.
+var tenantList = regexp.MustCompile(`(?m)(^tenants|"tenants"):(\s|#.*\n)*[-\[]`)
 
 // propertiesStart matches a file whose first line, after comments, is key=value.
 var propertiesStart = regexp.MustCompile(`^(\s*[#!].*\n)*\s*[\w.-]+[ \t]*=`)
