@@ -94,6 +94,9 @@ func (a *app) initBroker(o setup.Options) error {
 	}
 	output.Table(a.out, "", rows)
 	if r.Existed {
+		if len(r.Tenants) > 0 {
+			a.note("note: an admin that has a password from kaasd tenant create or kaasd user add keeps it, and its new file does not work")
+		}
 		return nil
 	}
 	quoted := func(path string) string { return textfile.ShellQuote(asTyped(path)) }

@@ -215,6 +215,8 @@ func TestInitGivesEachDeclaredTenantOneLogin(t *testing.T) {
 	}
 	if code, stderr := initWith(all); code != exit.OK || contentOf(t, b.as("shop").login) != first {
 		t.Fatalf("second run: got exit %d, or a new password: %s", code, stderr)
+	} else if !strings.Contains(stderr, "kaasd tenant create") {
+		t.Errorf("second run: got %q, want a note that stored passwords take precedence", stderr)
 	}
 	b.address = brokertest.Start(t, initialized(t, b.dir)).SASL
 	for _, name := range []string{"shop", "bank"} {
