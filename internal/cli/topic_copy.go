@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -75,6 +76,14 @@ func (t *topicCopy) checkFlags(c *cobra.Command, names []string) error {
 	return nil
 }
 
+// sourceFlags corrects the advice of a connection error, which names the flags of the target.
+var sourceFlags = strings.NewReplacer(
+	"--command-config, --sasl-user with --sasl-password-file, or --tls-ca", "--from-command-config",
+	"--command-config", "--from-command-config",
+	"--bootstrap-server", "--from-bootstrap",
+	"--tls-ca", "ssl.truststore.location in --from-command-config",
+)
+
 func (t *topicCopy) openSource(ctx context.Context) (source topiccopy.Source, closeSource func(), err error) {
 	if t.backup != "" {
 		backup, err := topiccopy.OpenBackup(ctx, vfs.OS(), t.backup)
@@ -93,7 +102,7 @@ func (t *topicCopy) openSource(ctx context.Context) (source topiccopy.Source, cl
 	}
 	cluster, err := client.Connect(ctx, t.source)
 	if err != nil {
-		return nil, nil, fmt.Errorf("source: %w", err)
+		return nil, nil, exit.Errorf(exit.Code(err), "source: %s", sourceFlags.Replace(err.Error()))
 	}
 	return topiccopy.Live{Cluster: cluster}, cluster.Close, nil
 }

@@ -111,7 +111,7 @@ func TestCopyBringsADeletedTopicBack(t *testing.T) {
 	s.a.must("topic delete t --yes")
 
 	s.wantError("topic copy t --from-backup "+backup, exit.Failed, "full name: a.t")
-	s.wantError("topic copy --tenant a --from-backup "+backup, exit.Input, "damaged or incomplete.*a.other-0")
+	s.wantError("topic copy --tenant a --from-backup "+backup, exit.Input, "damaged or incomplete.*a.other-0.*the directory is missing")
 	s.want("topic copy a.t --dry-run --from-backup "+backup, "would copy topic a.t to a.t: 2 partitions", "would move group a.g")
 	s.a.must("topic create t --partitions 1 --config retention.ms=1h") // as a client or a deployment would
 	s.want("topic copy a.t --from-backup "+backup, "2 partitions, 4 records", "moved group lake", "loses its retention.ms", "void")
@@ -128,6 +128,25 @@ func TestCopyBringsADeletedTopicBack(t *testing.T) {
 	if !maps.Equal(s.files(backup), before) {
 		t.Error("the backup has changed")
 	}
+}
+
+func TestCopyBesideAnIntactTopic(t *testing.T) {
+	s := startCopySite(t)
+	s.a.must("topic create t")
+	s.write(s.client(s.a), "t", "0", "1", "2")
+	s.a.must("group reset ahead --topic t --to 1 --yes")
+	s.a.must("group reset idle --topic t --to 1 --yes")
+	s.a.must("group reset done --topic t --to 3 --yes")
+	command := "topic copy t --tenant a --from-backup " + s.backup(s.data)
+
+	s.want(command+" --to short", "a.t to a.short:")
+	s.want(command+" --to a.full", "a.t to a.full:")
+	s.b.want(command+" --to short", "a.t to short:")
+	s.a.want("topic consume short", `\A0\n1\n2\n`)
+
+	s.a.must("group reset ahead --topic t --to 3 --yes")
+	s.want(command+" --dry-run", "group a.ahead goes back from offset 3 to 1 in a.t-0")
+	s.wantWithout(command+" --dry-run", "idle goes back", "done goes back")
 }
 
 func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
@@ -190,6 +209,7 @@ func TestCopyStopsBeforeItChangesAnything(t *testing.T) {
 	s.b.wantError(command+"--config retention.bytes=10", exit.Failed, "retention.bytes=10 would delete")
 	s.b.wantError(command+"--config remote.storage.enable=true", exit.Rejected, "--delete-config")
 	s.a.wantError(command, exit.Usage, "its own source")
+	s.b.wantError("topic copy t --from-bootstrap "+s.address, exit.Unreachable, `source: .*\(use --from-command-config\)`)
 	s.b.wantError("topic copy t", exit.Usage, "name one source")
 	s.b.wantError("topic copy --all --from-backup "+s.backup(s.data), exit.Usage, "not of one tenant")
 	if got := state(); got != before {
@@ -236,6 +256,8 @@ func TestCopyRejectsADamagedBackup(t *testing.T) {
 			s.b.wantError("topic copy a.t --from-backup "+dir, exit.Input, "damaged or incomplete|checkpoint")
 		}
 	}
+	s.ok(shorten(intact + "/a.t-0" + firstSegment))
+	s.b.wantError("topic copy a.t --from-backup "+intact, exit.Input, `only 70 of \d+ bytes`)
 	s.b.wantError("topic copy a.t --from-backup "+t.TempDir(), exit.Input, "not a data directory")
 	s.b.wantError("topic copy a.t --from-backup "+s.data, exit.Input, "in use|locked")
 	s.b.want("topic list", "no topics")

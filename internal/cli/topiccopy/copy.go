@@ -33,7 +33,7 @@ type Options struct {
 	Target *client.Cluster
 
 	Names   []string       // in the source; none selects all topics
-	Tenant  string         // of the source; selects only its topics, and its prefix is optional in Names
+	Tenant  string         // of the source; selects only its topics, and its prefix is optional in Names and To
 	To      string         // the new name, if there is one topic
 	Configs client.Configs // replace those of the source; a nil value leaves one out
 

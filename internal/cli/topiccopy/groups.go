@@ -67,7 +67,7 @@ func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partitio
 		if c.moves[name] == nil {
 			c.moves[name] = &move{client.Group{Name: name, Type: g.Type}, map[client.TopicPartition]*position{}}
 		}
-		at := &position{source: offset}
+		at := &position{source: offset, target: -1}
 		c.moves[name].positions[client.TopicPartition{Topic: p.topic.Target, Partition: key.Partition}] = at
 		p.unmapped = append(p.unmapped, at)
 		moved = true
@@ -77,6 +77,24 @@ func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partitio
 	}
 	if moved && g.IsActive() {
 		c.Notef("note: group %s has members on the source; on the target it repeats what they read from now on", g.Name)
+	}
+}
+
+// noteRewinds names the groups that have read further on the target, as in a topic that was never lost.
+func (c *Copy) noteRewinds(ctx context.Context) {
+	if !slices.ContainsFunc(c.Topics, func(t *Topic) bool { return t.Present > 0 }) {
+		return
+	}
+	for _, name := range c.Groups() {
+		m := c.moves[name]
+		current, _ := c.Target.GroupOffsets(ctx, m.group) // moveGroups reports a group that is rejected
+		for _, key := range current.Sorted() {
+			// Only the positions among the target's records are known yet.
+			if at := m.positions[key]; at != nil && at.target >= 0 && at.target < current[key] {
+				c.Notef("warning: group %s goes back from offset %d to %d in %s-%d, and repeats those records (--skip-groups leaves it)",
+					name, current[key], at.target, key.Topic, key.Partition)
+			}
+		}
 	}
 }
 

@@ -36,7 +36,10 @@ func (c *checksum) add(r record.Record) {
 }
 
 // position is a group's offset in one partition.
-type position struct{ source, target int64 }
+type position struct {
+	source int64
+	target int64 // -1 until it is known
+}
 
 // partition is the copy of one partition.
 type partition struct {

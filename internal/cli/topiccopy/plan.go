@@ -51,10 +51,11 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 	for _, p := range c.partitions {
 		p.topic.Present += p.taken.records
 	}
+	c.noteRewinds(ctx)
 	return c, nil
 }
 
-// selectTopics returns the source's names of the topics to copy.
+// selectTopics returns the source's names of the topics to copy. With a tenant, it also completes c.To.
 func (c *Copy) selectTopics(ctx context.Context, tenants []*stored.Tenant) ([]string, error) {
 	all, err := c.Source.Topics(ctx)
 	if err != nil {
@@ -68,6 +69,9 @@ func (c *Copy) selectTopics(ctx context.Context, tenants []*stored.Tenant) ([]st
 		}
 		prefix = tenants[i].Prefix
 		all = slices.DeleteFunc(all, func(name string) bool { return !tenants[i].Owns(name) })
+		if c.To != "" { // outside its prefix, the team could not read the copy
+			c.To, _ = c.targetName(prefix + strings.TrimPrefix(c.To, prefix))
+		}
 	}
 	if len(c.Names) == 0 {
 		if len(all) == 0 {
