@@ -181,7 +181,8 @@ func TestOperatorThatCannotSeeTheDataIsStopped(t *testing.T) {
 	member.must("topic create secret")
 	b.must("acl add --user lake --operation read --topic pr-1.other --deny")
 
-	ci.wantError("tenant delete pr-1 --delete-data --yes", exit.Rejected, `needs DESCRIBE and DELETE on each TOPIC that begins with "pr-1\."`)
+	ci.wantError("tenant delete pr-1 --delete-data --yes", exit.Rejected,
+		`needs DESCRIBE and DELETE on each TOPIC that begins with "pr-1\.".*or use a super user\)\n`)
 	member.want("topic list", "secret")
 	ci.want("tenant delete pr-1 --yes", "topics that this login may not describe", "keep +acl")
 	const create = "tenant create pr-1 --admins="

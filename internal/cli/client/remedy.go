@@ -73,6 +73,9 @@ func aclRemedy(message, operations string) string {
 	if strings.Contains(message, " has no permission for ") {
 		return "allow it with kaasd acl add"
 	}
+	if strings.Contains(message, "add such an ACL") {
+		return "" // the message names the permission
+	}
 	return "the user needs " + operations + "; see kaasd acl list"
 }
 
