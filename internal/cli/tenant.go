@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 )
 
@@ -108,10 +109,22 @@ func newTenantExport(a *app) *cobra.Command {
 }
 
 func (a *app) exportTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
-	if a.json() {
-		return a.printJSON(tenantfile.Document(tenants.Sorted()))
+	var exported []*stored.Tenant
+	for _, t := range tenants.Sorted() {
+		clean, stale, err := t.WithoutStaleRestrictions()
+		if err != nil {
+			return err
+		}
+		if len(stale) > 0 {
+			a.note("note: the file omits the restricted users of tenant %s who have left or become admins: %s",
+				t.Name, output.Some(stale))
+		}
+		exported = append(exported, clean)
 	}
-	text, err := tenantfile.YAML(tenants.Sorted())
+	if a.json() {
+		return a.printJSON(tenantfile.Document(exported))
+	}
+	text, err := tenantfile.YAML(exported)
 	fmt.Fprint(a.out, text)
 	return exit.Wrap(exit.Failed, err)
 }

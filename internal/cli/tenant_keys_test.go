@@ -73,3 +73,20 @@ func TestProtectionOutlastsATenantFileThatOmitsIt(t *testing.T) {
 	shop.want("tenant describe", `restricted +shop\.ro`, "self_service +false")
 	b.must("topic delete shop.orders --yes")
 }
+
+func TestExportAppliesElsewhereAfterRestrictedUsersChange(t *testing.T) {
+	t.Parallel()
+	b, other := startShared(t), startShared(t)
+	b.must("tenant create shop --admins= --users kim,shop.* --restricted kim,shop.lead,shop.ro-*")
+	b.must("tenant set shop --users shop.* --admins shop.lead")
+	b.must("tenant create ads --admins= --users ads,ann --restricted ann")
+	b.must("tenant set ads --users ads")
+	b.want("tenant export", `tenant shop .*: kim, shop\.lead\n`, `tenant ads .*: ann\n`)
+	for _, format := range []string{"table", "json"} {
+		_, file, _ := runWithInput("", nil,
+			"tenant", "export", "-o", format, "--bootstrap-server", b.address, "--command-config", b.login)
+		other.must("tenant apply " + writeFile(t, file))
+		other.want("tenant describe shop", `restricted +shop\.ro-\*\n`)
+		other.wantWithout("tenant describe ads", "restricted")
+	}
+}

@@ -93,15 +93,38 @@ func checkProtected(t *Tenant, topic string) error {
 	return nil
 }
 
+func (t *Tenant) matchesMember(item string) bool {
+	text, isPrefix := strings.CutSuffix(item, "*")
+	return slices.ContainsFunc(t.patterns, pattern{text, isPrefix, t}.overlaps)
+}
+
+// WithoutStaleRestrictions returns a copy of t without the items of restricted whose users have
+// left or become admins, and those items. A broker rejects them in a new tenant.
+func (t *Tenant) WithoutStaleRestrictions() (clean *Tenant, stale []string, err error) {
+	var kept []string
+	for _, item := range t.Restricted {
+		if t.matchesMember(item) && !t.IsAdmin(item) {
+			kept = append(kept, item)
+		} else {
+			stale = append(stale, item)
+		}
+	}
+	configs := maps.Clone(t.Configs)
+	delete(configs, KeyRestricted)
+	if len(kept) > 0 {
+		configs[KeyRestricted] = strings.Join(kept, ",")
+	}
+	clean, err = Load(t.Name, configs)
+	return clean, stale, err
+}
+
 // checkTeamKeys rejects a new item that would not restrict or protect what it names. An item
-// that loses its effect later stays valid, also in an exported file.
+// that loses its effect later stays valid; see WithoutStaleRestrictions.
 func (s *Set) checkTeamKeys(c Change) error {
 	old, t := cmp.Or(c.Old, &Tenant{}), c.Next
 	for _, user := range addedItems(old.Restricted, t.Restricted) {
-		text, isPrefix := strings.CutSuffix(user, "*")
-		matchesMember := slices.ContainsFunc(t.patterns, pattern{text, isPrefix, t}.overlaps)
 		switch {
-		case !matchesMember || s.IsSuperUser(user):
+		case !t.matchesMember(user) || s.IsSuperUser(user):
 			return t.invalid(KeyRestricted, "user %q is not a member (write the whole name; users is %s)",
 				user, kafka.TruncateName(t.Configs[KeyUsers]))
 		case t.IsAdmin(user):
