@@ -145,8 +145,9 @@ func TestTenantDeleteStopsAtWhatChangedDuringItsQuestion(t *testing.T) {
 		for command := range strings.SplitSeq(tt.meanwhile, ";") {
 			b.must(command)
 		}
-		if _, err := deletion.Run(t.Context(), tenantadmin.Options{}); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("got %v, want %q", err, tt.want)
+		_, err = deletion.Run(t.Context(), tenantadmin.Options{})
+		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "to finish") {
+			t.Errorf("got %v, want only %q", err, tt.want)
 		}
 		admin.must("tenant describe")
 		b.must("topic describe " + tt.name + ".t")
@@ -215,17 +216,16 @@ func TestTenantDeleteReadsTheKeysBeforeEachStep(t *testing.T) {
 	b := startShared(t)
 	for _, tt := range []struct {
 		name string
-		key  kmsg.Key
-		nth  int32
+		nth  int32 // the listing during which the prefix changes
 		left string
 	}{
-		{"early", kmsg.DescribeACLs, 3, "user list"}, // after both plans
-		{"late", kmsg.AlterUserSCRAMCredentials, 1, "topic list"},
+		{"early", 3, "user list"}, // after both plans
+		{"late", 5, "topic list"}, // after two rounds for the logins
 	} {
 		b.createTenant(tt.name, "").must("topic create " + tt.name + ".t")
 		var seen atomic.Int32
 		c := b.connect(kgo.WithHooks(onRequest(func(key kmsg.Key) {
-			if key == tt.key && seen.Add(1) == tt.nth {
+			if key == kmsg.DescribeACLs && seen.Add(1) == tt.nth {
 				b.run("tenant set " + tt.name + " --prefix gone-" + tt.name)
 			}
 		})))
