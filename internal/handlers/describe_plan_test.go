@@ -124,7 +124,7 @@ func TestEffectsOfAConfigChangeAreAudited(t *testing.T) {
 	r.topic("hr.pay", 1)
 	r.setKeys("@hr.users=alice @hr.prefix=hr.")
 	log := r.takeAuditLog()
-	for _, want := range []string{"user alice would gain all rights on topic hr.pay", "tenant hr would take over credential alice"} {
+	for _, want := range []string{"user alice will now gain all rights on topic hr.pay", "tenant hr will now take over credential alice"} {
 		if !strings.Contains(log, want) {
 			t.Errorf("no %q in:\n%s", want, log)
 		}

@@ -137,6 +137,6 @@ func (c *call) auditEffects(e stored.Edit, connections []tenantplan.Connection) 
 	}
 	for _, effect := range tenantplan.Make(s, e, "").Summary(maxAuditedEffects).Effects {
 		c.h.audit.Info("effect of a tenant change", zap.Stringer("principal", c.principal()),
-			zap.String("tenant", effect.Tenant), zap.String("kind", string(effect.Kind)), zap.Stringer("effect", effect))
+			zap.String("tenant", effect.Tenant), zap.String("kind", string(effect.Kind)), zap.String("effect", effect.Applied()))
 	}
 }

@@ -53,7 +53,7 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	defer audit.Close()
 	for _, e := range plan.Effects {
 		audit.Log("effect of a tenant change", zap.String("tenant", e.Tenant), zap.String("kind", string(e.Kind)),
-			zap.Stringer("effect", e))
+			zap.String("effect", e.Applied()))
 	}
 	return nil
 }

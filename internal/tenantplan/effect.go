@@ -87,7 +87,12 @@ func (e Effect) IsAboutData() bool {
 }
 
 // String returns the effect as a sentence, which summarizes long lists.
-func (e Effect) String() string {
+func (e Effect) String() string { return e.sentence("would") }
+
+// Applied is String for a change that has been made.
+func (e Effect) Applied() string { return e.sentence("will now") }
+
+func (e Effect) sentence(would string) string {
 	users := e.Users.describe(OfUser)
 	if only := strings.TrimSpace(e.Login + " " + e.Hosts); only != "" {
 		users += " (" + only + ")"
@@ -96,38 +101,38 @@ func (e Effect) String() string {
 	rights := strings.ReplaceAll(e.Operations, ",", ", ") + " rights on " + names
 	switch e.Kind {
 	case Redirect:
-		return e.describeRedirect(users)
+		return e.describeRedirect(users, would)
 	case Takeover:
-		return fmt.Sprintf("tenant %s would take over %s", e.Tenant, names)
+		return fmt.Sprintf("tenant %s %s take over %s", e.Tenant, would, names)
 	case Gain:
-		return fmt.Sprintf("%s would gain %s", users, rights)
+		return fmt.Sprintf("%s %s gain %s", users, would, rights)
 	case Loss:
-		return fmt.Sprintf("%s would lose %s", users, rights)
+		return fmt.Sprintf("%s %s lose %s", users, would, rights)
 	case Keep:
 		if e.Of == OfACL {
 			rights = names
 		}
-		return fmt.Sprintf("%s would leave tenant %s, but keep %s", users, e.Tenant, rights)
+		return fmt.Sprintf("%s %s leave tenant %s, but keep %s", users, would, e.Tenant, rights)
 	case LimitEnd:
-		text := fmt.Sprintf("%s would leave %s", names, cmp.Or(e.From, "a pool"))
+		text := fmt.Sprintf("%s %s leave %s", names, would, cmp.Or(e.From, "a pool"))
 		if e.Limits != "" {
-			text += ", whose limits would no longer apply: " + e.Limits
+			text += ", whose limits " + would + " no longer apply: " + e.Limits
 		}
 		return text
 	case Charge:
-		return fmt.Sprintf("outside its prefix, tenant %s would be charged for what its members created: %s", e.Tenant, names)
+		return fmt.Sprintf("outside its prefix, tenant %s %s be charged for what its members created: %s", e.Tenant, would, names)
 	case Release:
 		if e.Of == OfUnlisted {
-			return fmt.Sprintf("any certificate or OAuth token for %s would stay valid outside tenant %s",
-				e.Names.describe(OfUser), e.Tenant)
+			return fmt.Sprintf("any certificate or OAuth token for %s %s stay valid outside tenant %s",
+				e.Names.describe(OfUser), would, e.Tenant)
 		}
-		return fmt.Sprintf("these remain, but would no longer belong to tenant %s: %s", e.Tenant, names)
+		return fmt.Sprintf("these remain, but %s no longer belong to tenant %s: %s", would, e.Tenant, names)
 	}
 	return "the change may have further effects, which are too many to list (change less at once to see them)"
 }
 
-func (e Effect) describeRedirect(users string) string {
-	text := fmt.Sprintf("for %s, the name of %s would change its meaning", users, e.Names.describe(e.Of))
+func (e Effect) describeRedirect(users, would string) string {
+	text := fmt.Sprintf("for %s, the name of %s %s change its meaning", users, e.Names.describe(e.Of), would)
 	if len(e.Names.Names) > 0 {
 		first := e.Names.Names[0]
 		text += fmt.Sprintf(": %s instead of %s", printable(e.To+first), printable(e.From+first))
