@@ -146,9 +146,9 @@ var startHints = map[string]string{
 
 // withHint appends the matching hint to err, or to each of its joined errors.
 func withHint(cfg *config.Config, err error) error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+	if joined := exit.Split(err); joined != nil {
 		var all []error
-		for _, e := range joined.Unwrap() {
+		for _, e := range joined {
 			all = append(all, withHint(cfg, e))
 		}
 		return errors.Join(all...)

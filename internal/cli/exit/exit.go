@@ -73,18 +73,36 @@ func Join(code int, errs []error) error {
 	return Wrap(code, errors.Join(errs...))
 }
 
+// Split returns the errors that err lists, or nil if it is no list. An error from fmt.Errorf can
+// wrap several too, but splitting it would lose the text around them.
+func Split(err error) []error {
+	joined, ok := err.(interface{ Unwrap() []error })
+	if !ok {
+		return nil
+	}
+	var texts []string
+	for _, e := range joined.Unwrap() {
+		texts = append(texts, e.Error())
+	}
+	if text := err.Error(); text != strings.Join(texts, "\n") && text != strings.Join(texts, "; ") {
+		return nil
+	}
+	return joined.Unwrap()
+}
+
 // Lines returns one line of bounded length for each error joined in err.
 func Lines(err error) []string {
 	if err == nil {
 		return nil
 	}
-	var joined interface{ Unwrap() []error }
-	if errors.As(err, &joined) {
+	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
 		var lines []string
-		for _, e := range joined.Unwrap() {
+		for _, e := range Split(cause) {
 			lines = append(lines, Lines(e)...)
 		}
-		return lines
+		if len(lines) > 1 {
+			return lines
+		}
 	}
 	if words := strings.Fields(err.Error()); len(words) > 0 {
 		return []string{shorten(strings.Join(words, " "))}
