@@ -26,6 +26,7 @@ var commandsOfATeam = []string{
 	"group export billing", "group export", "group reset billing --to earliest --yes", "group reset queue --share --topic orders --to 1 --yes",
 	"group list", "group list -o json", "group describe", "group describe billing -o json", "! group describe missing",
 	"group delete audit --dry-run", "group delete audit queue --yes", "! group delete audit --yes",
+	"topic copy orders --to copy --from-command-config LOGIN", "! topic copy missing --from-command-config LOGIN",
 	"topic trim orders --to 1 --partition 0 --yes", "topic delete old --dry-run", "topic delete old --yes", "! topic delete old --yes",
 	"acl add --user app --producer --consumer --topic orders --group billing --transactional-id tx",
 	"acl add --user audit --consumer --topic * --group *", "acl add --user etl --full-access etl.",
@@ -36,6 +37,10 @@ var commandsOfATeam = []string{
 // ownerOfAPrivateTopic matches what a namespace does not report, because it would be the tenant.
 var ownerOfAPrivateTopic = regexp.MustCompile(`, owned by user admin|("owner":)(null|\{"type":"user","name":"admin"\})`)
 
+// noteOnOutsider matches what only a namespace's admin is told, when it adds a rule for another user.
+var noteOnOutsider = regexp.MustCompile(`note: (app|audit|etl) is not a member of tenant (shop|bank), and must use the full name ` +
+	`"(shop|bank)\.(orders|billing|tx|etl\.|)"; if it is in a namespace, the rule has no effect\n`)
+
 // transcript runs commandsOfATeam and returns their output. The commands for ACLs run as admin.
 func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 	b.t.Helper()
@@ -45,11 +50,12 @@ func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 		if strings.HasPrefix(command, "acl ") {
 			user = admin
 		}
-		code, output := user.run(command)
+		code, output := user.run(strings.Replace(command, "LOGIN", user.login+" --from-bootstrap "+b.address, 1))
 		if (code != exit.OK) != fails {
 			b.t.Errorf("%s: got exit %d: %s", line, code, output)
 		}
 		output = ownerOfAPrivateTopic.ReplaceAllString(output, "$1")
+		output = noteOnOutsider.ReplaceAllString(output, "")
 		lines = append(lines, line)
 		lines = append(lines, strings.Split(strings.ReplaceAll(output, b.address, "BROKER"), "\n")...)
 	}

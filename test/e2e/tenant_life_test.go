@@ -26,6 +26,9 @@ func TestOldTeamBecomesANamespaceAndIsRemoved(t *testing.T) {
 	t.Parallel()
 	for name, brokers := range map[string]int{"single node": 1, "cluster": 3} {
 		t.Run(name, func(t *testing.T) {
+			if brokers > 1 {
+				soak.Only(t)
+			}
 			t.Parallel()
 			s := startOldTeam(t, brokers, harness.Releases["0.3.0"])
 			s.upgrade(s.brokers...)
