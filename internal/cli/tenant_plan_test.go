@@ -49,7 +49,8 @@ func TestDivertingAConnectedProducerNeedsItsOwnFlag(t *testing.T) {
 	if after := b.must("tenant export"); after != before {
 		t.Errorf("got %s, want %s", after, before)
 	}
-	b.want(join+" --redirect", "note: "+meaning, "user legacy would lose write, describe rights on topic invoices")
+	b.want(join+" --redirect", "note: "+meaning, "user legacy would lose write, describe rights on topic invoices",
+		"warning: restart the redirected clients")
 }
 
 func TestDenyRuleStaysAsLongAsTheData(t *testing.T) {

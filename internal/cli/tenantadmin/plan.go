@@ -131,6 +131,11 @@ func (p Plan) Notes(o Options) (notes []string) {
 		notes = append(notes, "warning: "+warning)
 	}
 	allowed := slices.DeleteFunc(slices.Clone(p.Effects), func(e tenantplan.Effect) bool { return !o.allows(e) })
+	if slices.ContainsFunc(allowed, func(e tenantplan.Effect) bool { return e.Flag == tenantplan.FlagRedirect }) {
+		// librdkafka ignores the leader of the other topic if its epoch is lower.
+		notes = append(notes, "warning: restart the redirected clients after this change, "+
+			"because in a cluster they can stall on the old topic's leader")
+	}
 	for i, e := range allowed {
 		if i == maxNotes {
 			return append(notes, fmt.Sprintf("note: and %d more effects (-o json lists them)", len(allowed)-i))
