@@ -19,7 +19,12 @@ const (
 	progressRate       = 20_000 // bytes per second of the tightest limit on all traffic
 	progressPartitions = 4      // of each topic
 	progressWarmUp     = time.Minute
-	progressSpan       = 20 * time.Minute // in which rates are measured
+
+	// One request of every connection costs less than one second of progressPercent.
+	// Beyond that request_percentage does not hold, because it throttles for 1 s at most.
+	progressPercent = 5 // of one thread: the tightest limit on request time
+	requestCost     = time.Millisecond
+	floodCost       = 10 * time.Millisecond
 )
 
 // progressLimits are byte rates as multiples of progressRate. 0 is no limit.
@@ -27,17 +32,23 @@ type progressLimits struct {
 	quota, pool, total float64
 	allTopics          float64 // one rule for all topics
 	oneTopic           float64 // a rule for topic t
+
+	burst time.Duration // of the pool and the rules; 0 is the default of 1 s
 }
+
+// requestLimits are limits on request time as multiples of progressPercent. 0 is no limit.
+type requestLimits struct{ quota, pool float64 }
 
 // TestProgressUnderALimit runs consumers with an endless backlog, producers and lookups under
 // one set of limits. A round is the time that the tightest limit needs for one largest batch per
 // consumer. The bounds are:
 //
 //   - A consumer gets records at least once per turn, which is three rounds and 5 s.
-//   - Each of its n partitions does so once in n turns.
+//   - Each of its n partitions does so once in n turns. See startConsumer for the exception.
 //   - A lag monitor never waits, and other lookups and producers only for their own kind.
-//   - Fetches, lookups and writes each stay within 1% of the rate. Fetches may stay 3% below it
-//     if a rule stops some consumers in the middle of their slots.
+//   - Fetches, lookups and writes each stay within 1% of the rate. So does request time.
+//     See leastFetched for the exception.
+//   - A limit on request time adds 1 s to each turn and wait. See startRequestFlood for costly requests.
 func TestProgressUnderALimit(t *testing.T) {
 	kinds := []progressLimits{
 		{quota: 1}, {pool: 1}, {total: 1}, {allTopics: 1},
@@ -49,25 +60,45 @@ func TestProgressUnderALimit(t *testing.T) {
 	for seed := range soak.Runs(9, 1800) {
 		seeds = append(seeds, seed)
 	}
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newProgressRun(t, seed, kinds[int(seed)%len(kinds)]).run() })
+	run := func(name string, seed uint64, limits progressLimits, requests requestLimits) {
+		t.Run(fmt.Sprint(name, " ", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { newProgressRun(t, seed, limits, requests).run() })
 		})
+	}
+	for _, seed := range seeds {
+		run("bytes", seed, kinds[int(seed)%len(kinds)], requestLimits{})
+	}
+	requestKinds := []requestLimits{{quota: 1}, {pool: 1}, {quota: 1, pool: 2}, {quota: 2, pool: 1}}
+	for seed := range soak.Runs(2, 120) {
+		run("requests", seed, progressLimits{}, requestKinds[int(seed)%len(requestKinds)])
+	}
+	for seed := range soak.Runs(2, 360) {
+		run("both", seed, kinds[int(seed)%len(kinds)], requestKinds[int(seed)%len(requestKinds)])
+	}
+	if soak.On {
+		// These lose credit with the default burst; see leastFetched.
+		const burst = 10 * time.Second
+		run("burst", 12, progressLimits{allTopics: 1, burst: burst}, requestLimits{quota: 1})
+		run("burst", 17, progressLimits{pool: 1, oneTopic: 0.25, burst: burst}, requestLimits{})
+		run("burst", 26, progressLimits{pool: 1, oneTopic: 0.25, burst: burst}, requestLimits{})
 	}
 }
 
 // progressRun is one seed of TestProgressUnderALimit.
 type progressRun struct {
 	*fixture
-	random  *rand.Rand // only for the setup
-	limits  progressLimits
-	largest int // batch size
-	logs    []progressLog
-	start   time.Time
-	running sync.WaitGroup
+	random     *rand.Rand // only for the setup
+	limits     progressLimits
+	requests   requestLimits
+	largest    int // batch size
+	logs       []progressLog
+	start      time.Time
+	kafkaModel bool
+	clients    int
+	running    sync.WaitGroup
 
 	mu    sync.Mutex
-	bytes map[string]int // by kind of traffic, within progressSpan
+	used  map[string]int // by kind of traffic, within the span; microseconds for "requests"
 	waits []*longestWait
 }
 
@@ -80,17 +111,21 @@ type progressLog struct {
 
 func pickOne[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }
 
-func newProgressRun(t *testing.T, seed uint64, limits progressLimits) *progressRun {
+func newProgressRun(t *testing.T, seed uint64, limits progressLimits, requests requestLimits) *progressRun {
 	random := rand.New(rand.NewPCG(seed, 0))
-	r := &progressRun{random: random, limits: limits, bytes: map[string]int{}, start: time.Now()}
+	r := &progressRun{random: random, limits: limits, requests: requests, used: map[string]int{}, start: time.Now()}
 	r.largest = pickOne(random, 6000, 18_000, 30_000)
 	kafkaModel, clustered, mixed := random.IntN(2) == 0, random.IntN(3) == 0, random.IntN(2) == 0
 	maxBytes := pickOne(random, "57671680", "57671680", "20000")
-	t.Logf("%+v, batches of %d, mixed %v, kafka model %v, clustered %v, fetch.max.bytes %s",
-		limits, r.largest, mixed, kafkaModel, clustered, maxBytes)
+	r.kafkaModel = kafkaModel || requests.quota > 0 // the user model only stores request_percentage
+	if !r.limitsBytes() {
+		r.largest = 900 // sizes do not matter, and every fetch returns the whole backlog
+	}
+	t.Logf("%+v, requests %+v, batches of %d, mixed %v, kafka model %v, clustered %v, fetch.max.bytes %s",
+		limits, requests, r.largest, mixed, r.kafkaModel, clustered, maxBytes)
 	r.fixture = newFixture(t, func(s *setup) {
 		s.properties = map[string]string{"fetch.max.bytes": maxBytes}
-		if kafkaModel {
+		if r.kafkaModel {
 			withKafkaModel(s)
 		}
 	})
@@ -117,13 +152,17 @@ func newProgressRun(t *testing.T, seed uint64, limits progressLimits) *progressR
 
 func (r *progressRun) setLimits() {
 	budget := func(times float64) policy.Budget {
-		return policy.Budget{Produce: times * progressRate, Fetch: times * progressRate}
+		return policy.Budget{Produce: times * progressRate, Fetch: times * progressRate, Burst: r.limits.burst}
 	}
 	r.limit(r.limits.quota*progressRate, r.limits.quota*progressRate)
 	everyone := policy.Selector{Users: []policy.Pattern{"*"}}
 	p := &policy.Policy{
 		Broker: budget(r.limits.total),
 		Pools:  []policy.Pool{{Name: "p", Selector: everyone, Limits: tenant.Limits{Weight: 1, Rates: budget(r.limits.pool)}}},
+	}
+	p.Pools[0].Request = r.requests.pool * progressPercent
+	if r.requests.quota > 0 {
+		r.set(entry("user", kafka.RequestPercentage, r.requests.quota*progressPercent))
 	}
 	if r.limits.allTopics > 0 {
 		p.Topics = append(p.Topics, policy.Topic{Name: "t*", Budget: budget(r.limits.allTopics)})
@@ -148,8 +187,22 @@ func (r *fixture) appendTo(l progressLog, batches int) {
 	}
 }
 
+func (r *progressRun) limitsBytes() bool    { return r.limits != progressLimits{} }
+func (r *progressRun) limitsRequests() bool { return r.requests != requestLimits{} }
+
+// requestWait returns the time that a limit on request time may add to a wait.
+func (r *progressRun) requestWait() time.Duration {
+	if !r.limitsRequests() {
+		return 0
+	}
+	return time.Second
+}
+
 // timeFor returns how long the rate needs for a number of the largest batches.
 func (r *progressRun) timeFor(batches int) time.Duration {
+	if !r.limitsBytes() {
+		return 0
+	}
 	return time.Duration(batches*r.largest) * time.Second / progressRate
 }
 
@@ -161,10 +214,13 @@ func (r *progressRun) run() {
 	}
 	r.t.Logf("%d consumers, a round of %v", consumers, round)
 	for i := range consumers {
-		r.startConsumer(i, 3*round+5*time.Second)
+		r.startConsumer(i, 3*round+5*time.Second+r.requestWait())
 	}
 	r.startProducers()
 	r.startLookups()
+	if r.limitsRequests() {
+		r.startRequestFlood()
+	}
 	r.running.Wait()
 
 	for _, w := range r.waits {
@@ -173,41 +229,76 @@ func (r *progressRun) run() {
 			r.t.Errorf("%s waited %v, want at most %v", w.name, w.longest, w.bound)
 		}
 	}
-	for _, traffic := range []string{"fetches", "lookups", "writes"} {
-		least := 0.99
-		if traffic == "fetches" && r.limits.oneTopic > 0 {
-			least = 0.97
-		}
-		if times := float64(r.bytes[traffic]) / progressSpan.Seconds() / progressRate; times < least || times > 1.01 {
-			r.t.Errorf("%s got %.3f times the rate, want 1", traffic, times)
-		}
+	if r.limitsBytes() {
+		r.checkRate("fetches", progressRate, r.leastFetched(consumers))
+		r.checkRate("lookups", progressRate, 0.99)
+		r.checkRate("writes", progressRate, 0.99)
 	}
-	// The rule passes as few as 200 batches, and may end with a debt of one per consumer.
-	times := float64(r.bytes["t"]-consumers*r.largest) / progressSpan.Seconds() / progressRate
-	if r.limits.oneTopic > 0 && times > 1.01*r.limits.oneTopic {
-		r.t.Errorf("topic t got %.3f times the rate, want at most %v", times, r.limits.oneTopic)
+	if r.limits.oneTopic > 0 {
+		r.checkRate("t", r.limits.oneTopic*progressRate, 0) // the other topic may use up the quota
+	}
+	if r.limitsRequests() {
+		r.checkRate("requests", 1e6*progressPercent/100, 0.99)
 	}
 }
 
-func (r *progressRun) end() time.Time { return r.start.Add(progressWarmUp + progressSpan) }
+// leastFetched returns the part of the rate that fetches must reach. A consumer that a second limit
+// delays leaves its slot unused, while the others are muted until theirs. The token bucket saves
+// that credit only up to its burst, so some is lost if the burst holds less than two batches.
+func (r *progressRun) leastFetched(consumers int) float64 {
+	burst := max(r.limits.burst, policy.DefaultBurst)
+	if r.kafkaModel && r.limits.quota == 1 && r.limits.pool != 1 {
+		burst = 10 * time.Second
+	}
+	secondLimit := r.limits.oneTopic > 0 || r.limitsRequests()
+	if secondLimit && consumers > 1 && burst < r.timeFor(2) {
+		return 0.97
+	}
+	return 0.99
+}
+
+func (r *progressRun) checkRate(traffic string, rate, least float64) {
+	times := float64(r.used[traffic]) / r.span().Seconds() / rate
+	r.t.Logf("%s: %.4f times the rate", traffic, times)
+	if times < least || times > 1.01 {
+		r.t.Errorf("%s got %.4f times the rate, want %v to 1.01", traffic, times, least)
+	}
+}
+
+// span returns the time in which rates are measured. The debt differs between its ends by a few
+// batches, so it is long enough for the tightest limit to pass 800 of the largest size.
+func (r *progressRun) span() time.Duration {
+	switch {
+	case !r.limitsBytes():
+		return 2 * time.Minute
+	case r.limits.oneTopic > 0:
+		return max(20*time.Minute, time.Duration(float64(r.timeFor(800))/r.limits.oneTopic))
+	}
+	return 20 * time.Minute
+}
+
+func (r *progressRun) end() time.Time { return r.start.Add(progressWarmUp + r.span()) }
 
 // repeat runs a client, which sends one request in each step. Round trips differ, so that
 // the seed decides the order of the clients.
 func (r *progressRun) repeat(p *peer, pause time.Duration, step func()) {
 	roundTrip := 100*time.Microsecond + time.Duration(r.random.IntN(2e6))
+	r.clients++
+	p.readTime = max(p.readTime, requestCost)
 	r.running.Go(func() {
 		for time.Sleep(roundTrip); time.Now().Before(r.end()); time.Sleep(roundTrip + pause) {
 			step()
+			r.count("requests", int(p.readTime.Microseconds()))
 			sitOut(p.last.Mute)
 		}
 	})
 }
 
-func (r *progressRun) count(traffic string, bytes int) {
+func (r *progressRun) count(traffic string, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.start) >= progressWarmUp && time.Now().Before(r.end()) {
-		r.bytes[traffic] += bytes
+		r.used[traffic] += n
 	}
 }
 
@@ -223,6 +314,7 @@ func (r *progressRun) charged(message, records int) int {
 type longestWait struct {
 	name           string
 	last           time.Time
+	until          time.Time // later progress is not checked; zero for the whole run
 	longest, bound time.Duration
 }
 
@@ -233,6 +325,9 @@ func (r *progressRun) watch(name string, bound time.Duration) *longestWait {
 }
 
 func (w *longestWait) note(now time.Time) {
+	if !w.until.IsZero() && now.After(w.until) {
+		now = w.until
+	}
 	w.longest = max(w.longest, now.Sub(w.last))
 	w.last = now
 }
