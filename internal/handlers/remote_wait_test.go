@@ -35,24 +35,27 @@ func TestShareFetchInDebtStartsNoDownloadAndSkipsNothing(t *testing.T) {
 	})
 }
 
+// Each API gets its own log, because a partition remembers its first timestamp.
 func TestDownloadForATimestampIsNotRequestTime(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		s := shareFixtureOf(r, "by_duration:PT1H")
-		s.produce("a")
-		r.set(entry("user", kafka.RequestPercentage, 1.0))
-		a := s.join("a")
-		f.cold = true
-		lookup := &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{{Name: "t", Partitions: []message.ListOffsetsPartition{{Timestamp: 1}}}}}
-		for api, send := range map[string]func(){
-			"ListOffsets": func() { a.send(kafka.KeyListOffsets, 2, lookup) },
-			"ShareFetch":  func() { a.fetch() },
-		} {
+	for _, api := range []kafka.APIKey{kafka.KeyListOffsets, kafka.KeyShareFetch} {
+		withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
+			s := shareFixtureOf(r, "by_duration:PT1H")
+			s.produce("a")
+			r.set(entry("user", kafka.RequestPercentage, 1.0))
+			a := s.join("a")
+			f.cold = true
+			lookup := &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{{Name: "t", Partitions: []message.ListOffsetsPartition{{Timestamp: 1}}}}}
 			start := time.Now()
-			if send(); time.Since(start) != time.Second || a.last.Mute != nil {
+			if api == kafka.KeyListOffsets {
+				a.send(api, 2, lookup)
+			} else {
+				a.fetch()
+			}
+			if time.Since(start) != time.Second || a.last.Mute != nil {
 				t.Errorf("%s: got mute %v after %v, want none after 1s", api, a.last.Mute, time.Since(start))
 			}
-		}
-	}, withKafkaModel)
+		}, withKafkaModel)
+	}
 }
 
 func TestWriteTxnMarkersOverlapsItsCommits(t *testing.T) {
