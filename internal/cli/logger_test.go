@@ -63,13 +63,13 @@ func (s fixedClock) NewTicker(time.Duration) *time.Ticker { return time.NewTicke
 func TestColorEnabled(t *testing.T) {
 	tests := []struct {
 		name string
-		app  app
+		app  *app
 		want bool
 	}{
-		{"plain", app{}, true},
-		{"flag", app{noColor: true}, false},
-		{"variable", app{env: []string{"NO_COLOR=1"}}, false},
-		{"empty variable", app{env: []string{"NO_COLOR="}}, true},
+		{"plain", &app{}, true},
+		{"flag", &app{noColor: true}, false},
+		{"variable", &app{env: []string{"NO_COLOR=1"}}, false},
+		{"empty variable", &app{env: []string{"NO_COLOR="}}, true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
