@@ -32,6 +32,7 @@ func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bo
 }
 
 func (f *fetchCall) skipTopicsInDebt() (shortest bucket.Throttle, all bool) {
+	f.startPassedTurns()
 	shortest, all = f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
 		return f.partitions[i].name, &f.partitions[i].skipped
 	})

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"kaasd/internal/quota/bucket"
 )
 
 // A response that a limit of the broker cuts often has only one batch. The client cannot plan for
@@ -38,8 +40,9 @@ type fetchTurns struct {
 	inBroker *atomic.Int64      // see maxBrokerTurns
 	last     map[turnKey]uint64 // the value of count at each partition's last turn
 	count    uint64
-	cutAt    time.Time // of the last cut response
-	wasCut   bool      // the previous response
+	byRule   map[*bucket.Bucket]*ruleTurn // at most ownTurns
+	cutAt    time.Time                    // of the last cut response
+	wasCut   bool                         // the previous response
 }
 
 // active reports whether the connection's partitions take turns.
@@ -78,6 +81,7 @@ func (t *fetchTurns) forget() {
 		t.inBroker.Add(-int64(n))
 	}
 	t.last = nil
+	t.byRule = nil
 }
 
 // turnTaker is a partition of a Fetch or ShareFetch.
@@ -151,6 +155,7 @@ func (f *fetchCall) endTurns() {
 	f.c.turns.noteResponse(f.cut, f.c.fetchTime)
 	if f.c.turns.active() {
 		endTurns(&f.c.turns, f.order)
+		f.endRuleTurns()
 	}
 }
 

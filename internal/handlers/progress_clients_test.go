@@ -135,11 +135,6 @@ func (r *progressRun) startConsumer(i int, turn time.Duration) {
 	for _, l := range logs {
 		name := fmt.Sprintf("%s-%d of %s", l.topic.Name, l.index, p.clientID)
 		partitions[l.key()] = r.watch(name, time.Duration(len(logs))*turn)
-		// A known gap: a rule's slot belongs to the connection, and can go to the same one of two
-		// readers many times in a row. In seed 71, a partition of the other then waits for an hour.
-		if style == "alternating" && r.limits.oneTopic > 0 && l.topic.Name == "t" {
-			partitions[l.key()].until = r.start.Add(progressWarmUp + 20*time.Minute)
-		}
 	}
 	fetch := r.fetcher(p, style, logs)
 	r.repeat(p, 0, func() {

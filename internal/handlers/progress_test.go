@@ -44,7 +44,7 @@ type requestLimits struct{ quota, pool float64 }
 // consumer. The bounds are:
 //
 //   - A consumer gets records at least once per turn, which is three rounds and 5 s.
-//   - Each of its n partitions does so once in n turns. See startConsumer for the exception.
+//   - Each of its n partitions does so once in n turns.
 //   - A lag monitor never waits, and other lookups and producers only for their own kind.
 //   - Fetches, lookups and writes each stay within 1% of the rate. So does request time.
 //     See leastFetched for the exception.
@@ -56,7 +56,8 @@ func TestProgressUnderALimit(t *testing.T) {
 		{pool: 2, allTopics: 1}, {quota: 1, oneTopic: 0.25},
 	}
 	// These starve consumers that lose their slot in one limit while they wait for another.
-	seeds := []uint64{33, 62}
+	// In the last, one of two readers on a connection would take all slots of a topic rule.
+	seeds := []uint64{33, 62, 71}
 	for seed := range soak.Runs(9, 1800) {
 		seeds = append(seeds, seed)
 	}
@@ -314,7 +315,6 @@ func (r *progressRun) charged(message, records int) int {
 type longestWait struct {
 	name           string
 	last           time.Time
-	until          time.Time // later progress is not checked; zero for the whole run
 	longest, bound time.Duration
 }
 
@@ -325,9 +325,6 @@ func (r *progressRun) watch(name string, bound time.Duration) *longestWait {
 }
 
 func (w *longestWait) note(now time.Time) {
-	if !w.until.IsZero() && now.After(w.until) {
-		now = w.until
-	}
 	w.longest = max(w.longest, now.Sub(w.last))
 	w.last = now
 }

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"kaasd/internal/quota/bucket"
@@ -33,6 +34,20 @@ func (c *Client) TopicThrottle(topic string, now time.Time) (longest bucket.Thro
 		}
 	}
 	return longest
+}
+
+// IsUnderRule reports whether fetches of a topic are charged to the source of a TopicThrottle.
+func (c *Client) IsUnderRule(topic string, rule *bucket.Bucket) bool {
+	return slices.ContainsFunc(c.topicLimits(model.Fetch, topic), func(l *sharedLimit) bool { return l.bucket == rule })
+}
+
+// StartTopicSlot lets the connection use its next slot in the source of a TopicThrottle now.
+func (c *Client) StartTopicSlot(rule *bucket.Bucket, now time.Time) {
+	for l, slot := range c.sharedFetch().slots {
+		if l.bucket == rule {
+			slot.Start(c.clock.Ticks(now))
+		}
+	}
 }
 
 // FetchTopic reserves up to want bytes from the rules that match a topic, passes that

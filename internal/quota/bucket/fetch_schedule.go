@@ -49,6 +49,12 @@ type Slot struct {
 	taken      int64 // ticks: cost of all grants
 }
 
+// Start lets the slot begin at once. The following one begins after the resulting debt.
+func (slot *Slot) Start(now int64) {
+	slot.start, slot.end = now, now
+	slot.unused = true
+}
+
 // started reports whether the slot has begun and is still unused.
 func (slot *Slot) started(lim *rateLimit, now int64) bool {
 	return slot.unused && slot.limitID == lim.id && now-slot.start >= 0
