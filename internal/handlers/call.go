@@ -158,7 +158,11 @@ func (c *call) settleGrant(f *codec.Frame) {
 		return
 	}
 	c.granted = false
-	c.throttle = bucket.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), c.throttle)
+	byRule := c.throttle
+	c.throttle = bucket.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), byRule)
+	if byRule.Muted() {
+		c.grant.ReleaseSlots(byRule)
+	}
 	if c.throttle.Muted() {
 		binary.BigEndian.PutUint32(f.Head()[c.throttleOffset():], uint32(c.throttle.Millis()))
 	}

@@ -40,3 +40,15 @@ func (g Grant) Settle(used int, now time.Time) bucket.Throttle {
 	c.countBytes(g.kind, used, excess)
 	return bucket.Larger(shared, own)
 }
+
+// ReleaseSlots follows Settle if topic rules throttle the connection. It frees the turns in the
+// other limits that the connection will miss.
+func (g Grant) ReleaseSlots(byRule bucket.Throttle) {
+	c := g.client
+	if b := c.bucket(g.kind); b != nil {
+		b.ReleaseSlot(&c.slot, byRule)
+	}
+	for _, l := range c.record.State.binding.Load().limits[g.kind] {
+		l.bucket.ReleaseSlot(c.sharedFetch().slot(l), byRule)
+	}
+}

@@ -145,3 +145,12 @@ func (b *Bucket) reschedule(slot *Slot, lim *rateLimit, zero, now int64) Throttl
 	}
 	return b.throttle(lim, max(zero, min(slot.start, now+MaxSlotWait)), now)
 }
+
+// ReleaseSlot gives back a slot that was just assigned, if a throttle of another limit outlasts
+// its start. The other consumers would otherwise wait for it while the bucket overflows.
+func (b *Bucket) ReleaseSlot(slot *Slot, other Throttle) {
+	missed := slot.unused && slot.limitID == b.limit.Load().id && other.paidAt-slot.start >= Millisecond
+	if missed && b.schedule.tail.CompareAndSwap(slot.end, slot.end-slot.length) {
+		slot.limitID = 0
+	}
+}
