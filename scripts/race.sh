@@ -7,6 +7,7 @@ go=${GO:-go}
 
 # Long simulations, which are slow with the race detector. "make test" runs them.
 simulations='CrashAtEveryCall|OnSlowStore|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate|SimulatedHistories|AfterFailureOfEachCall'
+simulations+='|ProgressUnderALimit|PlanMatchesWhatRequestsShow|DiskFailsLikeLinux'
 # Tests that send one huge input to a limit. "make test" runs them too.
 volume='(ACLs|Scrams|RequestItems)AreBounded|LargeRequestsAreDecoded|DefaultBudgetFits'
 # Comparisons with what earlier releases recorded. They repeat the paths of other tests.
