@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -313,7 +315,12 @@ func (tr *traffic) readTo(end int64) {
 	defer cancel()
 	for tr.consumed < end {
 		fetches := tr.consumer.PollFetches(ctx)
-		harness.Must(tr.t, fetches.Err())
+		for _, failure := range fetches.Errors() {
+			// A heartbeat can fall between two brokers. The member then rejoins at its committed offset.
+			if !errors.Is(failure.Err, syscall.ECONNREFUSED) {
+				tr.t.Fatal(failure.Err)
+			}
+		}
 		for r := range fetches.RecordsAll() {
 			if r.Offset != tr.consumed || string(r.Value) != fmt.Sprint(tr.consumed) {
 				tr.t.Fatalf("got record %s at offset %d, want %d", r.Value, r.Offset, tr.consumed)
