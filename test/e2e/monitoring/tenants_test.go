@@ -58,8 +58,8 @@ func TestUIOfStoredTenants(t *testing.T) {
 	browser.check(t, "namespace")
 	member.Close()
 	out, err := harness.Command(b.Binary, "tenant", "delete", "web", "--delete-data", "--yes", "--bootstrap-server", b.Address).CombinedOutput()
-	if err != nil {
-		t.Fatalf("tenant delete: %v: %s", err, out)
+	if err == nil || !strings.Contains(string(out), "deleted tenant web\nkaasd: credential web remains") {
+		t.Fatalf("tenant delete: got %v, want a deletion that fails for the user in the credentials file: %s", err, out)
 	}
 	browser.check(t, "deletedTenant")
 }
