@@ -35,7 +35,7 @@ type backupSite struct {
 	*harness.Broker
 	t     *testing.T
 	store *harness.MinIO
-	guide string // the section "Hourly backups" of docs/storage.md
+	guide string // the section "Hourly backups" of docs/backup.md
 	env   []string
 }
 
@@ -44,7 +44,7 @@ func newBackupSite(t *testing.T) *backupSite {
 }
 
 func backupSiteOf(t *testing.T, b *harness.Broker) *backupSite {
-	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "storage.md"))
+	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "backup.md"))
 	harness.Must(t, err)
 	s := &backupSite{Broker: b, t: t, store: harness.RunMinIO(t)}
 	_, s.guide, _ = strings.Cut(string(page), "\n### Hourly backups\n")

@@ -72,7 +72,10 @@ func TestGuides(t *testing.T) {
 		}},
 		{"storage", defaults + "kaasd start\n", []string{
 			`created topic clicks`, `produced 3 records to accounts`, `cleanup.policy +compact +topic`,
-			`min.compaction.lag.ms +60000 .*topic`, `: 0 problems`,
+			`min.compaction.lag.ms +60000 .*topic`,
+		}},
+		{"backup", defaults + "kaasd start\nkaasd topic create orders\necho a | kaasd topic produce orders\n", []string{
+			`backup complete`, `checked 1 topic, 1 partition, 1 record`, `: 0 problems`,
 		}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {
