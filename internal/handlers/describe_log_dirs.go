@@ -24,11 +24,11 @@ func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest)
 	}
 	dir := message.DescribeLogDirsResponseResult{LogDir: h.LogDir, Topics: []message.DescribeLogDirsResponseTopic{}}
 	dir.TotalBytes, dir.UsableBytes, dir.ErrorCode = c.disk()
-	if err := c.prepareResponse(logDirsBytes(c.image, req.Topics == nil, topics)); err != nil {
+	if err := c.prepareResponse(c.logDirsBytes(req.Topics == nil, topics)); err != nil {
 		return nil, err
 	}
 	if req.Topics == nil {
-		for _, t := range c.image.Topics() {
+		for _, t := range c.listedTopics() {
 			if c.mayList(kafka.TopicResource(t.Name)) {
 				dir.Topics = append(dir.Topics, h.partitionSizes(t, nil))
 			}
@@ -52,10 +52,11 @@ var logDirTopics = topicList[message.DescribeLogDirsTopic, int32, string]{
 
 // logDirsBytes estimates the memory of the response. A partition takes 32 bytes, doubled
 // for slice growth.
-func logDirsBytes(image *metadata.Image, all bool, requested []message.DescribeLogDirsTopic) int {
+func (c *call) logDirsBytes(all bool, requested []message.DescribeLogDirsTopic) int {
 	const partition, topic = 64, 64
 	if all {
-		return len(image.Topics())*topic + image.Partitions()*partition
+		topics, partitions := c.listedCounts()
+		return topics*topic + partitions*partition
 	}
 	bytes := len(requested) * topic
 	for _, t := range requested {

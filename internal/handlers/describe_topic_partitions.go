@@ -43,11 +43,11 @@ func (h *Handlers) describeTopicPartitions(c *call, req *message.DescribeTopicPa
 // pageBytes estimates the memory of one page and of the sorted topic names.
 func (c *call) pageBytes(req *message.DescribeTopicPartitionsRequest, limit int) int {
 	const partition, name = 256, 64
-	names := len(req.Topics)
-	if names == 0 {
-		names = len(c.image.Topics())
+	names, partitions := c.listedCounts()
+	if len(req.Topics) > 0 {
+		names = len(req.Topics)
 	}
-	return min(limit, c.image.Partitions())*partition + names*name
+	return min(limit, partitions)*partition + names*name
 }
 
 func checkCursor(req *message.DescribeTopicPartitionsRequest) error {
@@ -70,7 +70,7 @@ func (c *call) namesFromCursor(req *message.DescribeTopicPartitionsRequest) []st
 		names = append(names, t.Name)
 	}
 	if len(req.Topics) == 0 {
-		for _, t := range c.image.Topics() {
+		for _, t := range c.listedTopics() {
 			if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
 				names = append(names, t.Name)
 			}

@@ -38,7 +38,7 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		}
 		add(configBroker, strconv.Itoa(int(id)))
 	}
-	for _, t := range c.image.Topics() {
+	for _, t := range c.listedTopics() {
 		if c.mayList(kafka.TopicResource(t.Name)) {
 			add(configTopic, t.Name)
 		}

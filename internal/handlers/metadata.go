@@ -40,7 +40,8 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
 	}
 	if req.Topics == nil || c.header.Version == 0 && len(req.Topics) == 0 {
-		if err := c.prepareResponse((len(c.image.Topics()) + c.image.Partitions()) * metadataItemBytes); err != nil {
+		listed, partitions := c.listedCounts()
+		if err := c.prepareResponse((listed + partitions) * metadataItemBytes); err != nil {
 			return nil, err
 		}
 		resp.Topics = c.allTopics(req)
@@ -119,8 +120,9 @@ func (c *call) countMetadataItems(requested []message.MetadataRequestTopic) int 
 
 // allTopics describes the topics that the client is authorized to see.
 func (c *call) allTopics(req *message.MetadataRequest) []message.MetadataResponseTopic {
-	topics := make([]message.MetadataResponseTopic, 0, len(c.image.Topics()))
-	for _, t := range c.image.Topics() {
+	listed := c.listedTopics()
+	topics := make([]message.MetadataResponseTopic, 0, len(listed))
+	for _, t := range listed {
 		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
 			topics = append(topics, c.describeTopic(t, req))
 		}

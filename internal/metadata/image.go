@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"sort"
 	"strings"
 
 	"kaasd/internal/auth"
@@ -85,6 +86,14 @@ func (m *Image) TopicByID(id kafka.TopicID) (*Topic, bool) { return m.byID.get(i
 
 // Topics returns all topics, sorted by name. The slice must not be modified.
 func (m *Image) Topics() []*Topic { return m.topics }
+
+// TopicsWithin returns the part of a result of Image.Topics whose names begin with prefix.
+func TopicsWithin(topics []*Topic, prefix string) []*Topic {
+	first := sort.Search(len(topics), func(i int) bool { return topics[i].Name >= prefix })
+	topics = topics[first:]
+	n := sort.Search(len(topics), func(i int) bool { return !strings.HasPrefix(topics[i].Name, prefix) })
+	return topics[:n:n]
+}
 
 // TopicsVersion is positive and rises whenever a topic or an ACL changes. It is not
 // comparable across restarts.

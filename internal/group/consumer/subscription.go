@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/group/classic"
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 )
 
 // matchLifetime limits the age of a regular expression's matches. Permissions can
@@ -134,9 +135,9 @@ func MatchTopics(regex, prefix string, topics epoch.Topics, visible func(topic s
 	}
 	re.Longest()
 	m := &Match{regex: regex, version: topics.TopicsVersion()}
-	for _, t := range topics.Topics() {
-		rest, hasPrefix := strings.CutPrefix(t.Name, prefix)
-		if hasPrefix && re.FindString(rest) == rest && visible(t.Name) {
+	for _, t := range metadata.TopicsWithin(topics.Topics(), prefix) {
+		rest := strings.TrimPrefix(t.Name, prefix)
+		if re.FindString(rest) == rest && visible(t.Name) {
 			m.topics = append(m.topics, t.Name)
 		}
 	}
