@@ -11,7 +11,7 @@ import (
 // layers lists the package trees from the lowest layer to the highest. A package
 // may import lower layers and its own tree.
 var layers = [][]string{
-	{"kafka", "fatal", "fault", "ctxtime", "duration", "turns", "version"},
+	{"kafka", "fatal", "fault", "ctxtime", "duration", "sorted", "turns", "version"},
 	{"codec", "watch", "limit", "metric", "textfile", "bytesize", "control"},
 	{"kv", "object", "tenant", "configunit", "clientfile"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},

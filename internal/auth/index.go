@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 )
 
 // Index is an immutable set of ACLs, organized for lookup by resource and by principal. A
@@ -14,8 +15,8 @@ import (
 // are. A nil Index is empty.
 type Index struct {
 	all        rules
-	principals sorted[*principalRules] // by principal
-	anyUser    rules                   // those of User:*, which every request needs
+	principals sorted.List[*principalRules] // by principal
+	anyUser    rules                        // those of User:*, which every request needs
 }
 
 // principalRules are the ACLs that name one principal.
@@ -41,21 +42,21 @@ func NewIndex(acls []kafka.ACL) *Index {
 	}
 	principals := make([]*principalRules, 0, len(byPrincipal))
 	for p, own := range byPrincipal {
-		principals = append(principals, &principalRules{p, newSorted(own)})
+		principals = append(principals, &principalRules{p, sorted.New(own)})
 	}
 	slices.SortFunc(principals, func(a, b *principalRules) int { return comparePrincipals(a.principal, b.principal) })
-	return &Index{all: newSorted(all), principals: newSorted(principals), anyUser: newSorted(byPrincipal[anyUser])}
+	return &Index{all: sorted.New(all), principals: sorted.New(principals), anyUser: sorted.New(byPrincipal[anyUser])}
 }
 
 // With returns a copy of x that has a.
 func (x *Index) With(a kafka.ACL) *Index {
 	r := newRule(a)
-	return x.edit(principalOf(a), func(list rules) rules { return list.with(atACL(a), r) })
+	return x.edit(principalOf(a), func(list rules) rules { return list.With(atACL(a), r) })
 }
 
 // Without returns a copy of x that lacks a.
 func (x *Index) Without(a kafka.ACL) *Index {
-	return x.edit(principalOf(a), func(list rules) rules { return list.without(atACL(a)) })
+	return x.edit(principalOf(a), func(list rules) rules { return list.Without(atACL(a)) })
 }
 
 // edit returns a copy of x in which change has replaced the lists with the ACLs of p.
@@ -64,9 +65,9 @@ func (x *Index) edit(p kafka.Principal, change func(rules) rules) *Index {
 	next.all = change(next.all)
 	own := change(next.rulesOf(p))
 	if len(own) == 0 {
-		next.principals = next.principals.without(atPrincipal(p))
+		next.principals = next.principals.Without(atPrincipal(p))
 	} else {
-		next.principals = next.principals.with(atPrincipal(p), &principalRules{p, own})
+		next.principals = next.principals.With(atPrincipal(p), &principalRules{p, own})
 	}
 	if p == anyUser {
 		next.anyUser = own
@@ -80,7 +81,7 @@ func (x *Index) orEmpty() *Index { return cmp.Or(x, &emptyIndex) }
 
 // Has reports whether a is in x.
 func (x *Index) Has(a kafka.ACL) bool {
-	_, found := x.orEmpty().all.get(atACL(a))
+	_, found := x.orEmpty().all.Get(atACL(a))
 	return found
 }
 
@@ -98,7 +99,7 @@ func (x *Index) Within(prefix string) iter.Seq[kafka.ACL] {
 	return func(yield func(kafka.ACL) bool) {
 		more := true
 		for _, t := range ownedTypes {
-			x.orEmpty().all.ascend(beforeName(t, prefix), func(r *rule) bool {
+			x.orEmpty().all.Ascend(beforeName(t, prefix), func(r *rule) bool {
 				if r.Type != t || !strings.HasPrefix(r.Name, prefix) {
 					return false
 				}
@@ -138,12 +139,12 @@ func (x *Index) Candidates(f kafka.ACLFilter) iter.Seq[kafka.ACL] {
 
 func eachACL(list rules) iter.Seq[kafka.ACL] {
 	return func(yield func(kafka.ACL) bool) {
-		list.ascend(func(*rule) int { return 1 }, func(r *rule) bool { return yield(r.ACL) })
+		list.Ascend(func(*rule) int { return 1 }, func(r *rule) bool { return yield(r.ACL) })
 	}
 }
 
 func (x *Index) rulesOf(p kafka.Principal) rules {
-	if own, found := x.principals.get(atPrincipal(p)); found {
+	if own, found := x.principals.Get(atPrincipal(p)); found {
 		return own.rules
 	}
 	return nil

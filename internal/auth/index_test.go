@@ -15,7 +15,7 @@ import (
 func TestChangedIndexMatchesItsACLs(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var pool []kafka.ACL
-	for i := range 6 * maxChunk {
+	for i := range 1500 {
 		user := []string{"alice", "*", fmt.Sprint("user", i)}[r.IntN(3)]
 		a := acl(t, fmt.Sprintf("allow User:%s READ t%d%s", user, r.IntN(2000), []string{"", "*"}[r.IntN(2)]))
 		a.Type = []kafka.ResourceType{kafka.ResourceTopic, kafka.ResourceGroup, kafka.ResourceUser}[r.IntN(3)]

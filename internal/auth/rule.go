@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 )
 
 // rule is an ACL that is prepared for matching.
@@ -15,7 +16,7 @@ type rule struct {
 }
 
 // rules are in the order of kafka.ACL.Compare: by type and name, literal before prefixed.
-type rules = sorted[*rule]
+type rules = sorted.List[*rule]
 
 func newRule(a kafka.ACL) *rule {
 	r := &rule{ACL: a, hosts: kafka.HostRange(a.Host), operations: covered(a.Operation)}
@@ -109,7 +110,7 @@ func visitMatches(list rules, resource kafka.Resource, visit func(*rule) bool) {
 		return
 	}
 	t, more := resource.Type, true
-	list.ascend(beforeName(t, kafka.Wildcard), func(r *rule) bool {
+	list.Ascend(beforeName(t, kafka.Wildcard), func(r *rule) bool {
 		if r.Type != t || r.Name != kafka.Wildcard || r.Pattern != kafka.PatternLiteral {
 			return false
 		}
@@ -120,7 +121,7 @@ func visitMatches(list rules, resource kafka.Resource, visit func(*rule) bool) {
 	// then no prefix that is longer than their common part has rules.
 	for name := resource.Name; more && name != ""; {
 		shorter := ""
-		list.descend(afterName(t, name), func(r *rule) bool {
+		list.Descend(afterName(t, name), func(r *rule) bool {
 			switch {
 			case r.Type != t:
 			case r.Name != name:
@@ -187,7 +188,7 @@ func (c *callerRules) deniesPrefix(op kafka.Operation, t kafka.ResourceType, pre
 // (KIP-679).
 func (c *callerRules) allowsAny(op kafka.Operation, t kafka.ResourceType) (found bool) {
 	for _, list := range c.lists {
-		list.ascend(beforeName(t, ""), func(r *rule) bool {
+		list.Ascend(beforeName(t, ""), func(r *rule) bool {
 			if found || r.Type != t {
 				return false
 			}

@@ -1,11 +1,12 @@
-package auth
+// Package sorted provides immutable lists that are cheap to change and to search by prefix.
+package sorted
 
 import "slices"
 
 // maxChunk bounds the items that a change copies, apart from the list of chunks.
 const maxChunk = 256
 
-// sorted is an immutable list in ascending order. It is stored in chunks, none of them empty,
+// List is an immutable list in ascending order. It is stored in chunks, none of them empty,
 // so that a changed copy shares all but one with the original. The zero value is empty.
 //
 // A B-tree library does not fit. google/btree 1.1.3 needs an item to search for, which costs
@@ -15,20 +16,20 @@ const maxChunk = 256
 //
 // Each method takes a position: a function that returns a negative number for the items before
 // it, 0 for the item at it, and a positive number for those after it.
-type sorted[T any] [][]T
+type List[T any] [][]T
 
-// newSorted returns a list of items that are in order. It keeps the slice.
-func newSorted[T any](items []T) sorted[T] { return slices.Collect(slices.Chunk(items, maxChunk)) }
+// New returns a list of items that are in order. It keeps the slice.
+func New[T any](items []T) List[T] { return slices.Collect(slices.Chunk(items, maxChunk)) }
 
 // search returns where the item at a position is or would be. s must not be empty.
-func (s sorted[T]) search(at func(T) int) (chunk, i int, found bool) {
+func (s List[T]) search(at func(T) int) (chunk, i int, found bool) {
 	chunk, _ = slices.BinarySearchFunc(s[:len(s)-1], 0, func(items []T, _ int) int { return at(items[len(items)-1]) })
 	i, found = slices.BinarySearchFunc(s[chunk], 0, func(item T, _ int) int { return at(item) })
 	return chunk, i, found
 }
 
-// get returns the item at a position.
-func (s sorted[T]) get(at func(T) int) (item T, found bool) {
+// Get returns the item at a position.
+func (s List[T]) Get(at func(T) int) (item T, found bool) {
 	if len(s) == 0 {
 		return item, false
 	}
@@ -39,10 +40,10 @@ func (s sorted[T]) get(at func(T) int) (item T, found bool) {
 	return item, found
 }
 
-// with returns a copy that has item at a position.
-func (s sorted[T]) with(at func(T) int, item T) sorted[T] {
+// With returns a copy that has item at a position.
+func (s List[T]) With(at func(T) int, item T) List[T] {
 	if len(s) == 0 {
-		return sorted[T]{{item}}
+		return List[T]{{item}}
 	}
 	chunk, i, found := s.search(at)
 	after := s[chunk][i:]
@@ -57,8 +58,8 @@ func (s sorted[T]) with(at func(T) int, item T) sorted[T] {
 	return s.replace(chunk, items)
 }
 
-// without returns a copy that has no item at a position.
-func (s sorted[T]) without(at func(T) int) sorted[T] {
+// Without returns a copy that has no item at a position.
+func (s List[T]) Without(at func(T) int) List[T] {
 	if len(s) == 0 {
 		return s
 	}
@@ -72,12 +73,12 @@ func (s sorted[T]) without(at func(T) int) sorted[T] {
 	return s.replace(chunk, slices.Concat(s[chunk][:i], s[chunk][i+1:]))
 }
 
-func (s sorted[T]) replace(chunk int, by ...[]T) sorted[T] {
+func (s List[T]) replace(chunk int, by ...[]T) List[T] {
 	return slices.Concat(s[:chunk], by, s[chunk+1:])
 }
 
-// ascend calls visit for the items from a position on, until it returns false.
-func (s sorted[T]) ascend(at func(T) int, visit func(T) bool) {
+// Ascend calls visit for the items from a position on, until it returns false.
+func (s List[T]) Ascend(at func(T) int, visit func(T) bool) {
 	if len(s) == 0 {
 		return
 	}
@@ -92,8 +93,8 @@ func (s sorted[T]) ascend(at func(T) int, visit func(T) bool) {
 	}
 }
 
-// descend calls visit for the items before a position, nearest first, until it returns false.
-func (s sorted[T]) descend(at func(T) int, visit func(T) bool) {
+// Descend calls visit for the items before a position, nearest first, until it returns false.
+func (s List[T]) Descend(at func(T) int, visit func(T) bool) {
 	if len(s) == 0 {
 		return
 	}
