@@ -62,15 +62,21 @@ func loadIndex(fsys vfs.FS, seg *segment, file vfs.File) (*index, error) {
 	if err != nil {
 		return nil, err
 	}
-	if seg.size.Load() > 0 && len(times) == 0 {
-		return nil, errIndex // segments without timestamps are rare, so rebuild
-	}
 	x, err := decodeIndex(seg.base, seg.next.Load(), seg.size.Load(), offsets, times)
-	if err == nil && len(times) > 0 {
-		err = x.checkMaxTimestamp(file, seg.size.Load())
+	switch {
+	case err != nil:
+		return nil, err
+	case len(times) > 0:
+		return x, x.checkMaxTimestamp(file, seg.size.Load())
+	case seg.size.Load() > 0:
+		return nil, errNoTimes
 	}
-	return x, err
+	return x, nil
 }
+
+// errNoTimes is an empty time index. Only a scan shows whether it was cut, or no record has a
+// timestamp. Such segments are rare, so the broker rebuilds their index.
+var errNoTimes = fmt.Errorf("%w", errIndex)
 
 // checkMaxTimestamp compares the index's largest timestamp, which retention and lookups
 // rely on, with the batch that it points to.

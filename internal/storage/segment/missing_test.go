@@ -66,6 +66,26 @@ func wantFinding(t *testing.T, o Options, prefix string) {
 	}
 }
 
+func TestVerifyAcceptsSegmentsWithoutTimestamps(t *testing.T) {
+	o := testOptions(vfs.NewCrash("/data"), "/data")
+	s := openStore(t, o)
+	l, err := s.Open(orders, ordersID, smallSegments())
+	must(t, err)
+	appendBatch(t, l, batch(1, noon.UnixMilli(), "value 0"))
+	for range 14 {
+		appendBatch(t, l, batch(1, -1, "value 0"))
+	}
+	stop(t, s)
+	if got := findings(t, o); len(got) > 0 {
+		t.Errorf("got %q, want no findings", got)
+	}
+	timed, untimed := "orders-0/"+baseName(0), "orders-0/"+baseName(6)
+	must(t, vfs.WriteFile(o.FS, "/data/"+timed+timeSuffix, nil))
+	must(t, vfs.WriteFile(o.FS, "/data/"+untimed+indexSuffix, []byte("garbage")))
+	wantFinding(t, o, timed+indexSuffix)
+	wantFinding(t, o, untimed+indexSuffix)
+}
+
 func TestVerifyCounts(t *testing.T) {
 	o, _ := backup(t, true)
 	got, err := Verify(o.FS, o.Dir, func(f Finding) { t.Error(f) })

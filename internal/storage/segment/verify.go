@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -121,6 +122,7 @@ type verifier struct {
 	tp      kafka.TopicPartition
 	end     int64 // offset after the partition's last valid batch; initially -1
 	damaged bool  // the last segment has an invalid batch
+	timed   bool  // the last segment has a batch with a timestamp
 }
 
 func (v *verifier) readCheckpoint() ([]*checkpointEntry, error) {
@@ -237,6 +239,7 @@ func (v *verifier) segment(dir, name string, base int64) error {
 		v.report(Finding{where, 0, v.end, fmt.Sprintf("starts at offset %d, but the previous segment ends at %d", base, v.end)})
 	}
 	v.end = base
+	v.timed = false
 	w := newScanner(file, size)
 	defer w.close()
 	pos, err := v.scan(w, base)
@@ -265,6 +268,7 @@ func (v *verifier) scan(w *scanner, base int64) (pos int64, err error) {
 			return pos, err
 		}
 		v.end = b.NextOffset()
+		v.timed = v.timed || b.MaxTimestamp() >= 0
 		pos += b.Size()
 		v.count(b)
 	}
@@ -287,7 +291,8 @@ func (v *verifier) indexes(where string, base, size int64, file vfs.File) error 
 	seg.size.Store(size)
 	seg.next.Store(v.end)
 	_, err := loadIndex(v.fs, seg, file)
-	if err != nil && !isNotExist(err) {
+	rightlyEmpty := errors.Is(err, errNoTimes) && !v.timed
+	if err != nil && !isNotExist(err) && !rightlyEmpty {
 		v.report(Finding{stem + indexSuffix, 0, base, err.Error() + "; it will be rebuilt"})
 	}
 	if _, err := readAborts(v.fs, seg); err != nil && !isNotExist(err) {
