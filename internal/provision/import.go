@@ -123,12 +123,17 @@ func (im importer) copyLog(ctx context.Context, p storage.Partition) error {
 		return err
 	}
 	defer log.Close()
-	return im.dir.Export(ctx, p, func(s segment.Exported) error {
+	upload := log.Import()
+	err = im.dir.Export(ctx, p, func(s segment.Exported) error {
 		c := archive.Checkpoint{Data: s.Data, Size: s.Size, End: s.Next, Producers: s.Producers, Aborted: s.Aborted}
-		err := log.Import(ctx, c, archive.Origin{Start: s.LogStart, Written: s.Written, ValidatedEpoch: im.dir.ValidatedEpoch})
+		err := upload.Add(ctx, c, archive.Origin{Start: s.LogStart, Written: s.Written, ValidatedEpoch: im.dir.ValidatedEpoch})
 		if err == nil {
 			im.advance(0, s.Size)
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	return upload.Flush(ctx)
 }

@@ -3,6 +3,7 @@
 package provision
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"path"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/fault"
@@ -102,6 +105,37 @@ func TestResumedImportSkipsSegmentsAndFencesEarlierRun(t *testing.T) {
 	_, err = o.KV.Txn(t.Context(), late)
 	must(t, err)
 	equal(t, "records", len(startCluster(t, o).committed("table")), 4)
+}
+
+func TestImportOfSmallSegmentsUploadsLittleMoreThanTheirData(t *testing.T) {
+	const segments, size = 200, 1000
+	fsys, o := vfs.NewCrash(dataDir), emptyStores()
+	b := startSingleNode(t, fsys)
+	c := connect(t, b.Plain)
+	_, err := c.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"segment.ms": new("3600000"), "retention.ms": new("-1")}, "table")
+	must(t, err)
+	var want []string
+	for i := range segments {
+		r := &kgo.Record{Topic: "table", Value: make([]byte, size), Timestamp: time.Now().AddDate(0, 0, i-segments)}
+		_, _ = rand.Read(r.Value)
+		must(t, c.ProduceSync(t.Context(), r).FirstErr())
+		want = append(want, fmt.Sprintf("%d:%.10s", i, r.Value))
+	}
+	b.Stop()
+
+	interruptImport(t, fsys, o, 5) // loses several segments
+	must(t, importDir(t, fsys, o))
+	var objects, uploaded int64
+	for info, err := range o.Bucket.List(t.Context(), "log/") {
+		must(t, err)
+		objects++
+		uploaded += info.Size
+	}
+	if objects < segments || objects > segments+30 || uploaded > 3*segments*size/2 {
+		t.Errorf("got %d objects with %d bytes for %d segments of %d", objects, uploaded, segments, size)
+	}
+	t.Logf("%d objects with %d bytes", objects, uploaded)
+	equal(t, "records", startCluster(t, o).committed("table"), want)
 }
 
 // contents changes with every write to etcd and every new object.

@@ -36,15 +36,6 @@ type Checkpoint struct {
 	Aborted   []storage.AbortedTxn // in marker order; at least those with a marker in Data
 }
 
-// Origin describes the single node's log that a Checkpoint is imported from.
-type Origin struct {
-	Start   int64     // log start offset
-	Written time.Time // of the last batch
-
-	// The header of a batch with a lower leader epoch may understate its timestamps.
-	ValidatedEpoch int32
-}
-
 // CheckpointLimits returns the size and age at which batches are due for a checkpoint.
 // Retention and compaction see only archived batches, so their configs lower the limits.
 func CheckpointLimits(c storage.Config, interval time.Duration) (bytes int64, age time.Duration) {
@@ -81,11 +72,17 @@ func segmentAge(c *storage.Config) time.Duration {
 
 // Checkpoint verifies and archives the batches of c that follow State.End. It makes one
 // attempt and can be repeated. It does not read c.Data after it returns.
-func (l *Log) Checkpoint(ctx context.Context, c Checkpoint) error { return l.extend(ctx, c, nil) }
-
-// Import is Checkpoint for a single node's log, which may start at any offset and have
-// gaps from compaction.
-func (l *Log) Import(ctx context.Context, c Checkpoint, o Origin) error { return l.extend(ctx, c, &o) }
+func (l *Log) Checkpoint(ctx context.Context, c Checkpoint) error {
+	x := l.newExtension()
+	if c.End <= x.from {
+		return nil
+	}
+	writers, err := x.add(ctx, c, time.Now(), false)
+	if err != nil {
+		return err
+	}
+	return x.publish(ctx, writers)
+}
 
 // Republish writes the current state as a manifest of this epoch, which then sorts after
 // those of all earlier ones.
@@ -93,48 +90,60 @@ func (l *Log) Republish(ctx context.Context) error {
 	return l.update(ctx, nil, func(*manifest) error { return nil })
 }
 
-func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
-	before := l.current.Load()
-	written := time.Now()
-	if c.End <= before.End {
-		return nil
-	}
-	draft := *before
-	if origin != nil {
-		draft.Start = origin.Start
-		draft.End = max(draft.End, origin.Start)
-		draft.validatedEpoch = int64(origin.ValidatedEpoch)
-		written = origin.Written
-	}
+// extension holds the segments that the next manifest appends to a log.
+type extension struct {
+	log   *Log
+	from  int64    // the log's end before them
+	draft manifest // the state after them, but without them in its segments
+	added []segment
+}
+
+func (l *Log) newExtension() *extension {
+	current := l.current.Load()
+	return &extension{log: l, from: current.End, draft: *current}
+}
+
+// add appends the batches of c, and returns their segments for the upload.
+func (x *extension) add(ctx context.Context, c Checkpoint, written time.Time, allowGaps bool) ([]*segmentWriter, error) {
 	producers, err := RestoreProducers(c.Producers)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	writers, err := l.split(ctx, &draft, c, origin != nil)
+	from := x.draft.End
+	writers, err := x.log.split(ctx, &x.draft, c, allowGaps)
 	if err != nil {
-		return fmt.Errorf("read the batches from offset %d: %w", before.End, err)
+		return nil, fmt.Errorf("read the batches from offset %d: %w", from, err)
 	}
-	added := make([]segment, len(writers))
-	for i, w := range writers {
+	for _, w := range writers {
 		w.setAborted(c.Aborted)
 		w.firstWrite, w.lastWrite = written.UnixMilli(), written.UnixMilli()
-		added[i] = w.segment
+		x.added = append(x.added, w.segment)
+		x.draft.Size += w.size
 	}
-	err = l.update(ctx, writers, func(m *manifest) error {
-		if m.End != before.End {
-			return fmt.Errorf("another checkpoint has moved the end from offset %d to %d", before.End, m.End)
+	x.draft.End = c.End
+	x.draft.Producers = c.Producers
+	x.draft.firstUnstable = producers.Advance(c.End)
+	return writers, nil
+}
+
+// publish uploads the segments that are not yet in the bucket, and then the manifest.
+func (x *extension) publish(ctx context.Context, uploads []*segmentWriter) error {
+	l, draft := x.log, &x.draft
+	err := l.update(ctx, uploads, func(m *manifest) error {
+		if m.End != x.from {
+			return fmt.Errorf("another checkpoint has moved the end from offset %d to %d", x.from, m.End)
 		}
 		m.Start = max(m.Start, draft.Start)
-		m.End = c.End
+		m.End = draft.End
 		m.validatedEpoch = draft.validatedEpoch
-		m.Producers = c.Producers
-		m.firstUnstable = producers.Advance(c.End)
+		m.Producers = draft.Producers
+		m.firstUnstable = draft.firstUnstable
 		m.Epochs = draft.Epochs.TruncateStart(m.Start)
-		m.segments = slices.Concat(m.segments, added)
+		m.segments = slices.Concat(m.segments, x.added)
 		return nil
 	})
 	if err == nil {
-		l.store.metrics.segments.WithLabelValues("checkpoint").Add(float64(len(added)))
+		l.store.metrics.segments.WithLabelValues("checkpoint").Add(float64(len(x.added)))
 		l.store.retentionDue.add(l)
 	}
 	return err

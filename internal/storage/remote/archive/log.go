@@ -149,12 +149,9 @@ func (l *Log) update(ctx context.Context, uploads []*segmentWriter, change func(
 // prepare writes the objects of an update and lists those that may exist. It holds
 // l.updating if it succeeds.
 func (l *Log) prepare(ctx context.Context, uploads []*segmentWriter, change func(*manifest) error) (_ *manifest, written []string, err error) {
-	for _, w := range uploads {
-		name := w.id.name(l.id, segmentSuffix)
-		written = append(written, name)
-		if err := w.upload(ctx, l.store.o.Bucket, name); err != nil {
-			return nil, written, fmt.Errorf("write %s: %w", name, err)
-		}
+	written, err = l.upload(ctx, uploads)
+	if err != nil {
+		return nil, written, err
 	}
 	select {
 	case l.updating <- struct{}{}:
@@ -182,6 +179,18 @@ func (l *Log) prepare(ctx context.Context, uploads []*segmentWriter, change func
 		return nil, append(written, m.name), fmt.Errorf("write %s: %w", m.name, err)
 	}
 	return &m, nil, nil
+}
+
+// upload writes segments and lists those that may exist.
+func (l *Log) upload(ctx context.Context, segments []*segmentWriter) (written []string, err error) {
+	for _, w := range segments {
+		name := w.id.name(l.id, segmentSuffix)
+		written = append(written, name)
+		if err := w.upload(ctx, l.store.o.Bucket, name); err != nil {
+			return written, fmt.Errorf("write %s: %w", name, err)
+		}
+	}
+	return written, nil
 }
 
 // publish makes m current and discards what it replaces. After an error either manifest
