@@ -47,7 +47,7 @@ func (b *Broker) followTenants() {
 	}
 	apply(b.metadata.Image())
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
-		// A new policy visits the state of all tenants, which an admin must not be able to cause.
+		// A new policy visits the clients of all tenants, which an admin must not be able to cause.
 		if !old.Tenants().SameExceptTeamKeys(next.Tenants()) {
 			apply(next)
 		}

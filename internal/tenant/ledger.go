@@ -72,6 +72,7 @@ func New(log *zap.Logger) *Ledger {
 func (l *Ledger) SetPolicy(p Policy) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	sameOwners := p.Ownership != "" && p.Ownership == l.policy.Ownership
 	l.policy = p
 	l.unfair.Store(p.Unfair)
 	kept := make(map[*account]bool, len(p.Pools))
@@ -79,6 +80,9 @@ func (l *Ledger) SetPolicy(p Policy) {
 		a := l.account(Name{Pool: p.Pools[i].Name})
 		a.pool.Store(&p.Pools[i])
 		kept[a] = true
+	}
+	if sameOwners {
+		return
 	}
 	for h := range l.holdings {
 		l.place(h)

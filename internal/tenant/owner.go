@@ -78,6 +78,8 @@ type Policy struct {
 	// The topic is empty unless the state is a topic, and the owner may then be zero.
 	Match  func(topic string, owner Owner) (pool int, exempt bool)
 	Unfair bool // fair_budgets: false
+	// Ownership is equal for policies that give all state to the same tenants. It is empty if unknown.
+	Ownership string
 }
 
 // Pool is a pool's name and limits.

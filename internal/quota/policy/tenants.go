@@ -1,6 +1,11 @@
 package policy
 
-import "kaasd/internal/tenant"
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"kaasd/internal/tenant"
+)
 
 // Tenants returns the rules for what tenants hold. A stored tenant owns the names with its
 // prefix. Another topic belongs to the first pool whose topics match it. All remaining state
@@ -35,5 +40,17 @@ func (p *Policy) Tenants() tenant.Policy {
 		return -1, false
 	}
 	ownerOf := func(name string) (int, bool) { return storedPosition(p.Stored, p.Stored.OfName(name)) }
-	return tenant.Policy{Pools: pools, OwnerOf: ownerOf, Match: match, Unfair: p.UnfairBudgets}
+	return tenant.Policy{Pools: pools, OwnerOf: ownerOf, Match: match, Unfair: p.UnfairBudgets, Ownership: p.ownership()}
+}
+
+// ownership returns a digest of everything by which Tenants assigns state.
+func (p *Policy) ownership() string {
+	digest := sha256.New()
+	fmt.Fprintf(digest, "%q %q", p.Exempt, p.Stored.SuperUsers())
+	for _, pool := range p.Pools {
+		isStored := pool.Stored != nil
+		isNamespace := isStored && pool.Stored.Names != nil
+		fmt.Fprintf(digest, "%q %q %q %t %t", pool.Name, pool.Selector, pool.Topics, isStored, isNamespace)
+	}
+	return string(digest.Sum(nil))
 }
