@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 )
 
 // Snapshot is the immutable content of a valid file.
@@ -19,6 +21,9 @@ type Snapshot struct {
 	byCN         map[string]*User         // users with authType tls, by tlsCN
 	byAccount    map[ServiceAccount]*User // the first user in name order
 	reloadMemory int64                    // estimated peak bytes of reloading this file
+
+	sortOnce sync.Once
+	names    sorted.Names
 }
 
 func emptySnapshot() *Snapshot { return newSnapshot(map[string]*User{}, nil, "") }
@@ -158,4 +163,11 @@ func compare(old, next *Snapshot) change {
 		}
 	}
 	return c
+}
+
+// Names returns the keys of Users. They are sorted at the first call, so that a reload does not
+// pay for it.
+func (s *Snapshot) Names() sorted.Names {
+	s.sortOnce.Do(func() { s.names = sorted.NewNames(maps.Keys(s.Users)) })
+	return s.names
 }

@@ -63,8 +63,8 @@ func BenchmarkOpen(b *testing.B) {
 			for b.Loop() {
 				c, stop := openOnDisk(b, dir)
 				b.StopTimer()
-				if c.Count() != 1000 {
-					b.Fatal(c.Count())
+				if c.Count("") != 1000 {
+					b.Fatal(c.Count(""))
 				}
 				stop()
 				b.StartTimer()

@@ -101,8 +101,8 @@ func TestConsumerGroupLimits(t *testing.T) {
 	b.restart()
 	b.createTopic("large", 1000)
 	b.wantRejected(&testMember{id: "m", regex: ".*"}, kafka.GroupMaxSizeReached)
-	if b.Count() != 0 || usage(b.Coordinator) != [numAccounts]int64{} {
-		t.Errorf("a rejected join left %d groups and %v bytes", b.Count(), usage(b.Coordinator))
+	if b.Count("") != 0 || usage(b.Coordinator) != [numAccounts]int64{} {
+		t.Errorf("a rejected join left %d groups and %v bytes", b.Count(""), usage(b.Coordinator))
 	}
 	m := &testMember{id: "m", topics: []string{"b"}, regex: "new.*"}
 	b.settle(m)

@@ -53,12 +53,12 @@ func (c *Coordinator) Close() {
 	}
 }
 
-// Count returns the number of groups.
-func (c *Coordinator) Count() int {
+// Count returns the number of groups whose names begin with prefix.
+func (c *Coordinator) Count(prefix string) int {
 	s := c.shard.Load()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return len(s.groups)
+	return s.names.Count(prefix)
 }
 
 // Listing is a group as ListGroups reports it.
@@ -66,11 +66,11 @@ type Listing struct {
 	Name, Type, ProtocolType, State string
 }
 
-// List returns all groups, sorted by name.
-func (c *Coordinator) List(ctx context.Context) ([]Listing, error) {
+// List returns the groups whose names begin with prefix, sorted by name.
+func (c *Coordinator) List(ctx context.Context, prefix string) ([]Listing, error) {
 	s := c.shard.Load()
 	var list []Listing
-	for _, g := range s.all() {
+	for _, g := range s.within(prefix) {
 		g.read(func() {
 			summary := g.members.Summary()
 			list = append(list, Listing{Name: g.name, Type: g.members.Type(), ProtocolType: summary.ProtocolType, State: summary.State})

@@ -180,11 +180,11 @@ func TestPendingMemberExpiresAfterAMinute(t *testing.T) {
 		t.Fatal(got)
 	}
 	c.shard.Load().fireTimers(now.Add(time.Minute - time.Second))
-	if usage(c)[memberAccount] == 0 || c.Count() != 1 {
+	if usage(c)[memberAccount] == 0 || c.Count("") != 1 {
 		t.Error("the pending member expired early")
 	}
 	c.shard.Load().fireTimers(now.Add(time.Minute))
-	if used := usage(c)[memberAccount]; used != 0 || c.Count() != 0 {
-		t.Errorf("got %d bytes in %d groups, want none", used, c.Count())
+	if used := usage(c)[memberAccount]; used != 0 || c.Count("") != 0 {
+		t.Errorf("got %d bytes in %d groups, want none", used, c.Count(""))
 	}
 }

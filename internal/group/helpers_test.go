@@ -172,7 +172,7 @@ func describe(t *testing.T, c *Coordinator, name string) classic.Description {
 
 func list(t *testing.T, c *Coordinator) []Listing {
 	t.Helper()
-	groups, err := c.List(t.Context())
+	groups, err := c.List(t.Context(), "")
 	wantCode(t, "List", err, kafka.NoError)
 	return groups
 }

@@ -100,7 +100,7 @@ func TestOffsetRetention(t *testing.T) {
 			time.Sleep(d)
 			c.shard.Load().expireOffsets(time.Now())
 			wantOffsets(t, c, want...)
-			if got, want := c.Count(), min(len(want), 1); got != want {
+			if got, want := c.Count(""), min(len(want), 1); got != want {
 				t.Errorf("got %d groups, want %d", got, want)
 			}
 		}

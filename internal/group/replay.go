@@ -77,6 +77,7 @@ func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCom
 		return s.findOrCreate(now, c.Group).replayState(now, c)
 	case *groupDeleted:
 		delete(s.groups, c.Group)
+		s.names = s.names.Without(c.Group)
 	}
 	return nil
 }

@@ -3,8 +3,6 @@ package group
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"kaasd/internal/group/offsetstopic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/sorted"
 	"kaasd/internal/storage/statelog"
 )
 
@@ -39,6 +38,7 @@ type shard struct {
 
 	mu     sync.RWMutex
 	groups map[string]*group
+	names  sorted.Names // the keys of groups
 	// removedEnd is the log offset after the records of all groups that have left groups.
 	removedEnd int64
 }
@@ -60,16 +60,21 @@ func (s *shard) findOrCreate(now time.Time, name string) *group {
 	if g == nil {
 		g = &group{name: name, members: s.newClassic(now), written: s.removedEnd}
 		s.groups[name] = g
+		s.names = s.names.With(name)
 	}
 	return g
 }
 
 // all returns the current groups, sorted by name.
-func (s *shard) all() []*group {
+func (s *shard) all() []*group { return s.within("") }
+
+// within returns the groups whose names begin with prefix, sorted by name.
+func (s *shard) within(prefix string) (groups []*group) {
 	s.mu.RLock()
-	groups := slices.AppendSeq(make([]*group, 0, len(s.groups)), maps.Values(s.groups))
-	s.mu.RUnlock()
-	slices.SortFunc(groups, compareNames)
+	defer s.mu.RUnlock()
+	for name := range s.names.Within(prefix) {
+		groups = append(groups, s.groups[name])
+	}
 	return groups
 }
 
@@ -142,6 +147,7 @@ func (s *shard) remove(g *group) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.groups, g.name)
+	s.names = s.names.Without(g.name)
 	s.removedEnd = max(s.removedEnd, g.written)
 }
 

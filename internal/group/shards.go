@@ -77,22 +77,22 @@ func (s *Shards) exists(id kafka.TopicID) bool {
 // MaxMetadata returns Options.MaxMetadata.
 func (s *Shards) MaxMetadata() int { return s.opts.MaxMetadata }
 
-// Count returns the number of groups on this broker.
-func (s *Shards) Count() (n int) {
+// Count returns the number of groups on this broker whose names begin with prefix.
+func (s *Shards) Count(prefix string) (n int) {
 	for _, c := range s.Loaded() {
-		n += c.Count()
+		n += c.Count(prefix)
 	}
 	return n
 }
 
-// List returns the groups on this broker, sorted by name.
-func (s *Shards) List(ctx context.Context) (all []Listing, err error) {
+// List returns the groups on this broker whose names begin with prefix, sorted by name.
+func (s *Shards) List(ctx context.Context, prefix string) (all []Listing, err error) {
 	coordinators, err := s.Complete()
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range coordinators {
-		list, err := c.List(ctx)
+		list, err := c.List(ctx, prefix)
 		if err != nil {
 			return nil, err
 		}

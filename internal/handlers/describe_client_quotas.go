@@ -26,7 +26,12 @@ func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuot
 	for _, requested := range req.Components {
 		filter.Components = append(filter.Components, model.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
 	}
-	entries, err := h.Quotas.Describe(filter)
+	var entries []quota.Entry
+	if visible == nil {
+		entries, err = h.Quotas.Describe(filter)
+	} else {
+		entries, err = h.Quotas.DescribeUsers(filter, c.listedUsers(true))
+	}
 	if err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
 	}

@@ -26,7 +26,7 @@ func (h *Handlers) describeDelegationToken(c *call, req *message.DescribeDelegat
 		return (requested(t.Owner) || requested(t.Requester) || slices.ContainsFunc(t.Renewers, requested)) && c.mayDescribeToken(t)
 	}
 	resp := &message.DescribeDelegationTokenResponse{}
-	for _, t := range h.Tokens.List(match) {
+	for _, t := range h.Tokens.List(c.listedUsers(c.names != nil), match) {
 		resp.Tokens = append(resp.Tokens, h.describedToken(t))
 	}
 	return resp, nil

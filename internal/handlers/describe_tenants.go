@@ -98,7 +98,7 @@ func (c *call) declaredUserEntries(key string) []metadata.Entry {
 	if t == nil || last != stored.KeyDeclared {
 		return nil
 	}
-	members := slices.DeleteFunc(c.h.declaredUsers(), func(user string) bool { return tenants.OfUser(user) != t })
+	members := slices.DeleteFunc(c.h.declaredUsers(t.UserPatterns()...), func(user string) bool { return tenants.OfUser(user) != t })
 	text := tenantplan.ListOf(members...).Visible(c.userFilter()).Encode()
 	return []metadata.Entry{{Value: metadata.Value{Name: key, Text: text, Source: metadata.FromDefault}, Property: &declaredProperty}}
 }

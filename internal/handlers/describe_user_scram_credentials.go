@@ -31,7 +31,7 @@ func (h *Handlers) describeUserScramCredentials(
 		ErrorMessage: new(string), Results: []message.DescribeUserScramCredentialsResponseResult{},
 	}
 	if len(req.Users) == 0 {
-		for _, user := range c.scramUsers() {
+		for _, user := range c.scramUsers(c.listedUsers(visible != nil)) {
 			if visible == nil || visible(user) {
 				resp.Results = append(resp.Results, describedScrams(user, h.scramsOf(user)))
 			}
@@ -100,11 +100,12 @@ func (h *Handlers) scramsOf(user string) []kafka.ScramCredential {
 	return all
 }
 
-// scramUsers returns the sorted names of the users with SCRAM credentials.
-func (c *call) scramUsers() []string {
-	names := c.image.ScramUsers()
-	for name, u := range c.h.Credentials().Users {
-		if u.Scram != nil && !c.image.HasScram(name) {
+// scramUsers returns the sorted names of the users with SCRAM credentials that match a pattern.
+func (c *call) scramUsers(patterns []string) []string {
+	names := c.image.ScramUsersMatching(patterns...)
+	file := c.h.Credentials()
+	for name := range file.Names().Matching(patterns...) {
+		if file.Users[name].Scram != nil && !c.image.HasScram(name) {
 			names = append(names, name)
 		}
 	}

@@ -372,7 +372,7 @@ func (r *fixture) admissionMute(p *peer, id kafka.TopicID) server.Mute {
 
 // nonEmptyGroups returns the concatenated IDs of the groups with members.
 func (r *fixture) nonEmptyGroups() (names string) {
-	groups, err := r.groups.List(r.t.Context())
+	groups, err := r.groups.List(r.t.Context(), "")
 	if err != nil {
 		r.t.Fatal(err)
 	}

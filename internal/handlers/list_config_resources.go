@@ -27,7 +27,7 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 			resp.ConfigResources = append(resp.ConfigResources, message.ListConfigResourcesResponseResource{ResourceName: name, ResourceType: kind})
 		}
 	}
-	for _, name := range c.image.ConfiguredGroups() {
+	for _, name := range c.image.ConfiguredGroupsWithin(c.names.Prefix()) {
 		if c.mayList(kafka.GroupResource(name)) {
 			add(configGroup, name)
 		}

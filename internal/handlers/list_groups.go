@@ -15,11 +15,11 @@ import (
 func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message.ListGroupsResponse, error) {
 	resp := &message.ListGroupsResponse{Groups: []message.ListGroupsResponseGroup{}}
 	const bytesPerGroup = 128
-	if err := c.reserve(h.Groups.Count()*bytesPerGroup, smallResponse); err != nil {
+	if err := c.reserve(h.Groups.Count(c.names.Prefix())*bytesPerGroup, smallResponse); err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	groups, err := h.Groups.List(c.ctx)
+	groups, err := h.Groups.List(c.ctx, c.names.Prefix())
 	c.addCommitWait(start)
 	if err != nil {
 		resp.ErrorCode = c.code(err)

@@ -28,11 +28,11 @@ func (h *Handlers) listTransactions(c *call, req *message.ListTransactionsReques
 	if err != nil {
 		return &message.ListTransactionsResponse{ErrorCode: c.code(err)}, nil
 	}
-	if err := c.reserve(h.Transactions.Count()*bytesPerTransaction, smallResponse); err != nil {
+	if err := c.reserve(h.Transactions.Count(c.names.Prefix())*bytesPerTransaction, smallResponse); err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	list, err := h.Transactions.List()
+	list, err := h.Transactions.List(c.names.Prefix())
 	c.addCommitWait(start)
 	resp := &message.ListTransactionsResponse{ErrorCode: c.code(err), UnknownStateFilters: slices.DeleteFunc(states, txn.IsStatusName)}
 	if err := c.prepareResponse(len(list) * bytesPerTransaction); err != nil {

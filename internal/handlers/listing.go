@@ -1,6 +1,9 @@
 package handlers
 
-import "kaasd/internal/metadata"
+import (
+	"kaasd/internal/auth"
+	"kaasd/internal/metadata"
+)
 
 // This file selects what a listing looks at. A member is charged for the time, so the selection
 // must not grow with what other namespaces hold. It grants nothing: handlers authorize each item.
@@ -21,4 +24,13 @@ func (c *call) listedCounts() (topics, partitions int) {
 		partitions += int(t.Partitions)
 	}
 	return len(listed), partitions
+}
+
+// listedUsers returns the patterns of the users that a listing looks at. onlyMembers is for a
+// member that can see no user outside its tenant.
+func (c *call) listedUsers(onlyMembers bool) []string {
+	if t := auth.TenantOf(c.image, c.principal()); t != nil && onlyMembers {
+		return t.UserPatterns()
+	}
+	return []string{"*"}
 }

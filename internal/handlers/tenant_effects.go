@@ -53,7 +53,7 @@ func (h *Handlers) TenantPlan(ctx context.Context, req tenantplan.Request) (tena
 // planState returns the state for a plan. With an error, it lacks only what could not be listed.
 func (h *Handlers) planState(ctx context.Context, m *metadata.Image, connections []tenantplan.Connection) (tenantplan.State, error) {
 	s := tenantplan.State{
-		Image: m, Now: time.Now().UnixMilli(), Declared: h.declaredUsers(), Connections: connections,
+		Image: m, Now: time.Now().UnixMilli(), Declared: h.declaredUsers("*"), Connections: connections,
 		HasUnlisted: len(h.CertificateListeners)+len(h.BearerValidators) > 0,
 	}
 	s.Authorizer, _ = h.Authorizer.(*auth.Standard)
@@ -66,11 +66,11 @@ func (h *Handlers) planState(ctx context.Context, m *metadata.Image, connections
 		isInMemory := h.Quotas.HasLocalOverrides() && h.Quotas.HasOverride(e.User.Name)
 		s.Quotas = append(s.Quotas, tenantplan.Quota{Entity: e, Declared: !isInMemory && len(m.Quota(e).Values) == 0})
 	}
-	groups, groupsErr := h.Groups.List(ctx)
+	groups, groupsErr := h.Groups.List(ctx, "")
 	for _, g := range groups {
 		s.Groups = append(s.Groups, g.Name)
 	}
-	ids, idsErr := h.Transactions.List()
+	ids, idsErr := h.Transactions.List("")
 	for _, d := range ids {
 		s.TransactionalIDs = append(s.TransactionalIDs, d.ID)
 	}
@@ -78,10 +78,9 @@ func (h *Handlers) planState(ctx context.Context, m *metadata.Image, connections
 }
 
 // declaredUsers returns the users of the credentials file and the settings, some of them twice.
-func (h *Handlers) declaredUsers() (names []string) {
-	for u := range h.Credentials().All() {
-		names = append(names, u.Username)
-	}
+// Of the file's users, it takes only those that match a pattern.
+func (h *Handlers) declaredUsers(patterns ...string) []string {
+	names := slices.Collect(h.Credentials().Names().Matching(patterns...))
 	for _, users := range h.SASL.Static.Scram {
 		names = slices.AppendSeq(names, maps.Keys(users))
 	}

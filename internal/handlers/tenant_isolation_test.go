@@ -217,7 +217,7 @@ func (r *isolationRun) state(red *stored.Tenant) (inside, outside map[string]str
 		}
 		add(red.Owns(g.GroupID), kind, g.GroupID, offsets)
 	}
-	transactions, _ := r.Transactions.List()
+	transactions, _ := r.Transactions.List("")
 	for _, d := range transactions {
 		add(red.Owns(d.ID), "txn", d.ID, d.Producer)
 	}

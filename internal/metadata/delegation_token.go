@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -25,6 +26,17 @@ type DelegationToken struct {
 func (t DelegationToken) IsManagedBy(p kafka.Principal) bool {
 	name := Name(p.Name)
 	return p.Type == kafka.PrincipalUser && (name == t.Owner || name == t.Requester || slices.Contains(t.Renewers, name))
+}
+
+// tokenKey is an item of Image.tokensByOwner.
+type tokenKey struct {
+	owner  Name
+	digest string
+}
+
+// position locates t in Image.tokensByOwner.
+func (t DelegationToken) position(k tokenKey) int {
+	return cmp.Or(cmp.Compare(k.owner, t.Owner), cmp.Compare(k.digest, t.Digest))
 }
 
 // size returns the bytes charged to the SCRAM budget, or 0 for the zero value.
@@ -56,6 +68,7 @@ func (c DelegationTokenSet) apply(d *Draft) error {
 	old, _ := d.tokens.get(c.Digest)
 	d.tokenBytes += c.size() - old.size()
 	d.tokens.put(c.Digest, c.DelegationToken)
+	d.tokensByOwner = d.tokensByOwner.Without(old.position).With(c.position, tokenKey{c.Owner, c.Digest})
 	return nil
 }
 
@@ -64,6 +77,7 @@ func (c DelegationTokenRemoved) apply(d *Draft) error {
 	old, _ := d.tokens.get(c.Digest)
 	d.tokenBytes -= old.size()
 	d.tokens.remove(c.Digest)
+	d.tokensByOwner = d.tokensByOwner.Without(old.position)
 	return nil
 }
 
@@ -114,6 +128,15 @@ func (m *Image) DelegationToken(digest string) (DelegationToken, bool) { return 
 
 // DelegationTokens yields each digest and token, in no particular order.
 func (m *Image) DelegationTokens() iter.Seq2[string, DelegationToken] { return m.tokens.all() }
+
+// DelegationTokensOf returns the tokens whose owners match a pattern; see sorted.List.Matching.
+func (m *Image) DelegationTokensOf(owners ...string) (tokens []DelegationToken) {
+	for k := range m.tokensByOwner.Matching(func(k tokenKey) string { return string(k.owner) }, owners...) {
+		t, _ := m.tokens.get(k.digest)
+		tokens = append(tokens, t)
+	}
+	return tokens
+}
 
 // DelegationTokenCount returns the number of stored tokens.
 func (m *Image) DelegationTokenCount() int { return m.tokens.size() }

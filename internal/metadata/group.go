@@ -40,8 +40,10 @@ func (c GroupConfigsSet) apply(d *Draft) error {
 func (d *Draft) putGroup(name string, overrides map[string]string, owner tenant.Owner) {
 	if len(overrides) == 0 {
 		d.groups.remove(name)
+		d.groupNames = d.groupNames.Without(name)
 		return
 	}
+	d.groupNames = d.groupNames.With(name)
 	d.groups.put(name, configuredGroup{overrides, d.resolveGroup(overrides), owner})
 }
 
@@ -142,12 +144,11 @@ func (m *Image) ChangedGroupConfigs(old *Image) (names []string) {
 }
 
 // ConfiguredGroups returns the sorted group IDs that have overrides.
-func (m *Image) ConfiguredGroups() (names []string) {
-	for name := range m.groups.all() {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+func (m *Image) ConfiguredGroups() []string { return m.ConfiguredGroupsWithin("") }
+
+// ConfiguredGroupsWithin returns the ConfiguredGroups that begin with prefix.
+func (m *Image) ConfiguredGroupsWithin(prefix string) []string {
+	return slices.Collect(m.groupNames.Within(prefix))
 }
 
 // GroupConfigs returns the configs of a group ID for DescribeConfigs.

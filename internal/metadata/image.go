@@ -6,6 +6,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -40,6 +41,11 @@ type Image struct {
 	brokers       map[string]map[string]string // dynamic configs by broker ID; "" is cluster-wide
 	overruled     map[string]string            // deletion settings for which other brokers' values apply
 	incomplete    bool                         // changes from a newer version were skipped
+
+	// These let a listing find one tenant's part of scrams, groups and tokens.
+	scramUsers    sorted.Names
+	groupNames    sorted.Names
+	tokensByOwner sorted.List[tokenKey]
 }
 
 // Topic is the immutable metadata of a topic.

@@ -3,7 +3,6 @@ package metadata
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 
 	"kaasd/internal/kafka"
@@ -48,6 +47,7 @@ func (c ScramCredentialSet) apply(d *Draft) error {
 	d.scrams.put(scramKey{string(c.User), c.Mechanism}, &kafka.ScramCredential{
 		Mechanism: c.Mechanism, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
 	})
+	d.scramUsers = d.scramUsers.With(string(c.User))
 	d.scramVersion++
 	return nil
 }
@@ -59,6 +59,9 @@ func (c ScramCredentialRemoved) apply(d *Draft) error {
 	}
 	d.charge(c)
 	d.scrams.remove(key)
+	if !d.HasScram(key.user) {
+		d.scramUsers = d.scramUsers.Without(key.user)
+	}
 	d.scramVersion++
 	return nil
 }
@@ -135,12 +138,11 @@ func (m *Image) HasScram(user string) bool {
 }
 
 // ScramUsers returns the sorted names of the users that have credentials.
-func (m *Image) ScramUsers() []string {
-	names := map[string]bool{}
-	for key := range m.scrams.all() {
-		names[key.user] = true
-	}
-	return slices.Sorted(maps.Keys(names))
+func (m *Image) ScramUsers() []string { return m.ScramUsersMatching("*") }
+
+// ScramUsersMatching returns the ScramUsers of each pattern; see sorted.List.Matching.
+func (m *Image) ScramUsersMatching(patterns ...string) []string {
+	return slices.Collect(m.scramUsers.Matching(patterns...))
 }
 
 // RemovedScrams returns the user of each credential that m has and next lacks.

@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
 	"kaasd/internal/storage/vfs"
@@ -144,6 +145,8 @@ var sameImage = cmp.Options{
 	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.Entity, *packedQuota](),
 	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}), asMap[string, DelegationToken](),
 	cmp.Transformer("asList", func(x *auth.Index) []kafka.ACL { return slices.Collect(x.All()) }),
+	cmp.Transformer("asNames", func(n sorted.Names) []string { return slices.Collect(n.Within("")) }),
+	cmpopts.EquateComparable(tokenKey{}),
 	cmp.Transformer("asChanges", func(s *stored.Set) []Change { return (&Image{tenants: s}).tenantChanges() }),
 }
 

@@ -1,9 +1,14 @@
 package quota
 
 import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/sorted"
 )
 
 // account holds an entity's own quotas and the buckets it owns. It is guarded by
@@ -32,6 +37,9 @@ type accounts struct {
 	all            []*account
 	pairs          int // accounts of a named user and a client ID or prefix
 	configured     int // accounts with their own quota
+
+	// listed is the result of byUser, or nil until that is next needed.
+	listed atomic.Pointer[sorted.List[*account]]
 }
 
 func newAccounts() *accounts {
@@ -86,3 +94,39 @@ func (t *accounts) remove(a *account) {
 }
 
 func (t *accounts) unconfigured() int { return len(t.all) - t.configured }
+
+// byUser returns the configured accounts of named users. A read lock on Enforcer.mu is enough.
+func (t *accounts) byUser() sorted.List[*account] {
+	if list := t.listed.Load(); list != nil {
+		return *list
+	}
+	var named []*account
+	for _, a := range t.all {
+		if a.configured && model.IsNamed(a.owner.User) {
+			named = append(named, a)
+		}
+	}
+	slices.SortFunc(named, compareByUser)
+	list := sorted.New(named)
+	t.listed.Store(&list)
+	return list
+}
+
+// relist updates byUser after a change of an override. If it dropped the list instead, one
+// tenant's admin could make the others pay for sorting it.
+func (t *accounts) relist(a *account) {
+	list := t.listed.Load()
+	if list == nil || !model.IsNamed(a.owner.User) {
+		return
+	}
+	at := func(other *account) int { return compareByUser(other, a) }
+	if a.configured {
+		t.listed.Store(new(list.With(at, a)))
+	} else {
+		t.listed.Store(new(list.Without(at)))
+	}
+}
+
+func compareByUser(a, b *account) int {
+	return cmp.Or(cmp.Compare(a.owner.User.Name, b.owner.User.Name), model.CompareNames(a.owner.ClientID, b.owner.ClientID))
+}

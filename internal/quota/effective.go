@@ -101,6 +101,9 @@ func (e *Enforcer) rebuildBase(users map[string]model.Limits) (changed, hidden i
 	if found < next.count {
 		differ = e.addBaseAccounts(differ)
 	}
+	if len(differ) > 0 {
+		e.accounts.listed.Store(nil)
+	}
 	e.refresh(differ, now)
 	return len(differ), hidden
 }

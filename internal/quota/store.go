@@ -54,6 +54,7 @@ func (e *Enforcer) Apply(now time.Time, settings []Setting) {
 		}
 		a := e.setOverride(s)
 		e.cacheLimits(a, e.base.get(s.Entity))
+		e.accounts.relist(a)
 		changed = append(changed, a)
 	}
 	e.refresh(changed, e.ticksOf(now))

@@ -19,7 +19,7 @@ func TestDeleteAbortsAndForgetsOneID(t *testing.T) {
 		f.want(f.end(true), kafka.InvalidProducerIDMapping)
 		f.want(f.delete(), kafka.InvalidProducerIDMapping)
 		f.cutPower()
-		if list, err := f.List(); err != nil || len(list) != 1 || list[0].ID != "other" {
+		if list, err := f.List(""); err != nil || len(list) != 1 || list[0].ID != "other" {
 			t.Errorf("got %v, %v, want only the other ID", list, err)
 		}
 	})

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"slices"
 
 	"kaasd/internal/kafka"
@@ -40,25 +39,24 @@ func (c *Coordinator) Describe(id string) (d Description, participants []Partici
 	return d, participants, err
 }
 
-// Count returns the number of transactional IDs.
-func (c *Coordinator) Count() int {
+// Count returns the number of transactional IDs that begin with prefix.
+func (c *Coordinator) Count(prefix string) int {
 	s := c.shard.Load()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return len(s.entries)
+	return s.ids.Count(prefix)
 }
 
-// List returns all transactional IDs, sorted.
-func (c *Coordinator) List() ([]Description, error) {
+// List returns the transactional IDs that begin with prefix, sorted.
+func (c *Coordinator) List(prefix string) ([]Description, error) {
 	s := c.shard.Load()
 	var list []Description
-	for _, e := range s.all() {
+	for _, e := range s.within(prefix) {
 		e.inspect(func() { list = append(list, e.describe()) })
 	}
 	if err := s.waitAll(); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(list, func(a, b Description) int { return cmp.Compare(a.ID, b.ID) })
 	return list, nil
 }
 

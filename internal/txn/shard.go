@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/sorted"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
 )
@@ -39,6 +40,7 @@ type shard struct {
 
 	mu        sync.RWMutex
 	entries   map[string]*entry
+	ids       sorted.Names        // the keys of entries
 	unsettled map[*entry]struct{} // entries with decisions
 }
 
@@ -54,6 +56,7 @@ func (s *shard) find(id string, create bool) *entry {
 	defer s.mu.Unlock()
 	if s.entries[id] == nil {
 		s.entries[id] = newEntry(id)
+		s.ids = s.ids.With(id)
 	}
 	return s.entries[id]
 }
@@ -62,6 +65,16 @@ func (s *shard) all() []*entry {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Collect(maps.Values(s.entries))
+}
+
+// within returns the entries whose IDs begin with prefix, sorted by ID.
+func (s *shard) within(prefix string) (entries []*entry) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for id := range s.ids.Within(prefix) {
+		entries = append(entries, s.entries[id])
+	}
+	return entries
 }
 
 // inspect calls f with the entry locked, unless it is nil or holds no ID.
@@ -199,6 +212,7 @@ func (s *shard) remove(e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.entries, e.id)
+	s.ids = s.ids.Without(e.id)
 	delete(s.unsettled, e)
 }
 

@@ -19,7 +19,7 @@ var slowLoss = storagetest.Fault{Delay: 500 * time.Millisecond, Outcome: storage
 func TestUncommittedExpiryIsNotRevealed(t *testing.T) {
 	for _, request := range []func(*fixture) error{
 		(*fixture).write,
-		func(f *fixture) error { _, err := f.List(); return err },
+		func(f *fixture) error { _, err := f.List(""); return err },
 	} {
 		inBothProtocols(t, func(_ *testing.T, f *fixture) {
 			f.options.Expiration, f.options.ExpirationInterval = time.Second, time.Second

@@ -83,22 +83,22 @@ func (s *Shards) NoteThrottle(now time.Time, id, entity string, d time.Duration)
 	s.For(id).NoteThrottle(now, id, entity, d)
 }
 
-// Count returns the number of transactional IDs on this broker.
-func (s *Shards) Count() (n int) {
+// Count returns the number of transactional IDs on this broker that begin with prefix.
+func (s *Shards) Count(prefix string) (n int) {
 	for _, c := range s.Loaded() {
-		n += c.Count()
+		n += c.Count(prefix)
 	}
 	return n
 }
 
-// List returns the transactional IDs on this broker, sorted.
-func (s *Shards) List() (all []Description, err error) {
+// List returns the transactional IDs on this broker that begin with prefix, sorted.
+func (s *Shards) List(prefix string) (all []Description, err error) {
 	coordinators, err := s.Complete()
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range coordinators {
-		list, err := c.List()
+		list, err := c.List(prefix)
 		if err != nil {
 			return nil, err
 		}

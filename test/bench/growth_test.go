@@ -42,6 +42,7 @@ func BenchmarkGrowth(b *testing.B) {
 		{"pools-max100", 1000, func(g *growth) { g.pools("--metrics-max-pools", "100") }},
 		{"tenants", 100, (*growth).tenants},
 		{"plan", 100, (*growth).plan},
+		{"namespaces", 100, (*growth).namespaces},
 	} {
 		for _, n := range []int{dimension.n, 10 * dimension.n} {
 			b.Run(fmt.Sprint(dimension.name, "/", n), func(b *testing.B) {

@@ -17,8 +17,8 @@ import (
 // producers. It must run before clients connect.
 func (l Participants) Recover(ctx context.Context, c *txn.Coordinator, lostWrites bool, logger *zap.Logger) error {
 	orphans := c.Orphans(l.openTxns(logger))
-	if lostWrites && c.Count() > 0 {
-		logger.Warn("writes may have been lost in a power failure or restore; aborting all open transactions", zap.Int("transactional_ids", c.Count()))
+	if lostWrites && c.Count("") > 0 {
+		logger.Warn("writes may have been lost in a power failure or restore; aborting all open transactions", zap.Int("transactional_ids", c.Count("")))
 	}
 	// Fence first: an aborted orphan leaves no evidence for a later recovery.
 	if err := c.Fence(time.Now(), orphans, lostWrites); err != nil {
