@@ -28,5 +28,6 @@ func restrictMember(ctx context.Context, cluster *client.Cluster, user string) e
 	case strings.ContainsAny(user, ",*[]") || user != strings.TrimSpace(user):
 		return exit.Usagef(`--restricted: a list of users cannot hold %q (leave out commas, "*", brackets and outer spaces)`, user)
 	}
-	return cluster.AppendClusterConfig(ctx, stored.ConfigName(t.Name, stored.KeyRestricted), user)
+	err = cluster.AppendClusterConfig(ctx, stored.ConfigName(t.Name, stored.KeyRestricted), user)
+	return tenantadmin.ExplainUnknownKey(err)
 }

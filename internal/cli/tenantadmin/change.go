@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -160,7 +161,23 @@ func validate(ctx context.Context, c *client.Cluster, changes []Change) error {
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "unknown broker property") {
 		return errNotKaasd(c)
 	}
-	return err
+	return ExplainUnknownKey(err)
+}
+
+var unknownKey = regexp.MustCompile(`\.(\w+): unknown key`)
+
+// ExplainUnknownKey replaces the error of a broker that does not know a valid tenant key. Its own
+// message suggests a typo. Other errors are returned unchanged.
+func ExplainUnknownKey(err error) error {
+	if !errors.Is(err, kerr.InvalidConfig) {
+		return err
+	}
+	match := unknownKey.FindStringSubmatch(err.Error())
+	if match == nil {
+		return err
+	}
+	return exit.Errorf(exit.Rejected, "a broker runs an earlier release of kaasd, which does not know the tenant key %s "+
+		"(upgrade all brokers first)", match[1])
 }
 
 func configsOf(changes []Change) client.Configs {
