@@ -118,7 +118,7 @@ type match struct {
 }
 
 func newIndex(table []Setting) index {
-	x := index{}
+	x := make(index, 5*len(table)) // most settings have up to five spellings
 	for _, s := range table {
 		x[spelling{fromFlag, "--" + s.Flag()}] = match{s, 0}
 		x[spelling{fromVariable, s.Variable()}] = match{s, 0}

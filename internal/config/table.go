@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -22,7 +23,12 @@ import (
 )
 
 // Settings returns the broker-wide settings in documentation order.
-func Settings() []Setting {
+func Settings() []Setting { return slices.Clone(settingsOnce()) }
+
+// settingsOnce saves every command from building the table for each subcommand that takes settings.
+var settingsOnce = sync.OnceValue(newSettings)
+
+func newSettings() []Setting {
 	all := slices.Concat(
 		section("Listener", listenerSettings()...),
 		section("TLS", tlsSettings()...),
