@@ -52,6 +52,7 @@ func openMetadata(t *testing.T, store kv.Store, bucket object.Bucket) *metadata.
 }
 
 func TestRecoverReturnsEverythingAcknowledged(t *testing.T) {
+	t.Parallel()
 	for name, stop := range map[string]func(*brokertest.Cluster, kafka.BrokerID){"crash": (*brokertest.Cluster).Kill, "clean stop": (*brokertest.Cluster).Stop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // Follows the scenario of Kafka's precedence test, checking limits and bucket sharing at
@@ -192,7 +193,7 @@ func (r *reference) resolve(user, client, key string) (limit float64, owner kafk
 // buckets must match the reference, and unreachable buckets must be unlimited.
 func TestAgainstReference(t *testing.T) {
 	users, clients := []string{"a", "b", "c"}, []string{"x", "xy", "xyz", "z", ""}
-	for seed := range uint64(60) {
+	for seed := range soak.Runs(12, 600) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		e, ref := newKafka(), &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
 		handles := map[[2]string]*Client{}

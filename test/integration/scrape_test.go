@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"kaasd/internal/broker/brokertest"
+	"kaasd/test/soak"
 )
 
 // httpGet returns the status and body of an HTTP endpoint.
@@ -97,8 +98,9 @@ func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A private transport keeps CloseIdleConnections from affecting parallel tests.
-	client := http.Client{Timeout: waitTimeout, Transport: &http.Transport{}}
+	// A private transport keeps CloseIdleConnections from affecting parallel tests. Tests poll
+	// /metrics, and gzip would be most of that work.
+	client := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DisableCompression: !soak.On}}
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(req)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // workload records what was attempted and acknowledged before a crash.
@@ -241,7 +242,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 			for i, call := range whole.Calls() {
 				seeds := uint64(2)
 				if strings.HasPrefix(call, "sync ") && strings.HasSuffix(call, logSuffix) {
-					seeds = 12 // more seeds, since batches can tear here
+					seeds = soak.Runs(6, 120) // more seeds, since batches can tear here
 				}
 				crashAt(t, flush, i+1, 0, seeds)
 				if strings.HasPrefix(call, "write") {
