@@ -8,6 +8,8 @@ cache=${KAASD_CACHE:-$PWD/.cache}
 tools=$cache/lint
 # The Java test programs compile against these.
 jars=$tools/kafka-streams-4.4.0 flink_jars=$tools/flink-2.2.0
+# The compiler and the Go linters trade memory for time.
+export GOGC=400 GOMEMLIMIT=3GiB
 
 # check 'PATHSPECS' COMMAND...: runs COMMAND on the matching files, if there are any.
 check() {
@@ -48,6 +50,7 @@ fetching=$!
 trap wait EXIT
 go mod tidy -diff
 go vet -tags e2e ./...
+go run ./scripts/typecheck darwin/arm64 -tags e2e ./...
 go build -tags nocluster -o /dev/null ./cmd/kaasd
 go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 
