@@ -40,7 +40,7 @@ services:
     command: start --node-id=3 --cluster-advertise=kaasd-3:9095 --advertised-listeners=INTERNAL://kaasd-3:9092,HOST://127.0.0.1:39092
     ports: ["127.0.0.1:39092:9093", "127.0.0.1:39404:9404"]
   etcd:
-    image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.7.4}
+    image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.7.5}
     environment:
       ETCD_DATA_DIR: /data
       ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
