@@ -26,7 +26,8 @@ run_suite() {
 }
 
 export RATES=${RATES:-user levels changes} # the timings suite has the other parts
-PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -v '/cluster$' | xargs) # go-suite leaves that one to cluster-faults
+# go-suite leaves cluster to cluster-faults. The other three have only tests of the soak.
+PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|arm64|docker|powercut)$' | xargs)
 export PACKAGES
 
 # The longest suites come first.

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the Go tests with the race detector. SLOW=1 runs the slow packages instead of the others.
+# Runs the Go tests with the race detector. SLOW=1 runs the slow packages and tests instead of the others.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
@@ -12,6 +12,12 @@ simulations+='|ProgressUnderALimit|PlanMatchesWhatRequestsShow|DiskFailsLikeLinu
 volume='(ACLs|Scrams|RequestItems)AreBounded|LargeRequestsAreDecoded|DefaultBudgetFits'
 # Comparisons with what earlier releases recorded. They repeat the paths of other tests.
 releases='^TestReleased'
+# These repeat thousands of times what other tests do once. Only "make soak" runs them with the detector.
+repetitive='^Test(AlterAtRequestSizeLimit|AlterValueCountLimit|CompressionBombs|Kill$|QuotasSurviveKill|KafkaModelScenarios'
+repetitive+='|LeakedCoordinatorState|StateAboveItsBudget|ListOffsetsStreams|ImportOfReleased|Fairness$|PlanOfTheMost'
+repetitive+='|PlanThatRunsOut|IdleConnectionsUseLittle|ReconnectBurst|BadBlockKeeps|CrashDuringStartup|LiveStateIsSnap'
+repetitive+='|LogStaysSmall|OddBrokerDeletesNothingWhile|AbsentBrokersAre|CheckpointAge|ProgressUnderAClusterBudget'
+repetitive+='|ClusterBudgetIsDivided|RateHoldsForNewAndOld|TenantReachesOnly|NamespaceIsLikeAPrivate)'
 
 # The tests of these packages run on one goroutine, so they cannot race.
 sequential='^kaasd/(scripts/.*|internal(/(bytesize|cli/(clientquota|exit|output|quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
@@ -28,18 +34,23 @@ slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$
 # races, and test/integration runs the same code on several threads.
 one_thread='/internal/(cluster|fault|kv|object|metadata|provision|storage/remote)(/|$)'
 
-race() { xargs "$go" test -race -short -skip "$simulations|$volume|$releases" -timeout 30m "$@"; }
+# race PACKAGES FLAGS...
+race() {
+  local test=("$go" test -race -short -toolexec 'env GOGC=400' -timeout 30m "${@:2}")
+  grep -E "$one_thread" <<<"$1" | xargs "${test[@]}" -cpu 1
+  # In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
+  grep -Ev "$one_thread" <<<"$1" | sort -r | xargs "${test[@]}"
+}
 
-packages=$("$go" list ./... | while read -r package; do
+packages=$("$go" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | while read -r package; do
   if [[ ! $package =~ $sequential ]] || grep -qE "$concurrent" "${package#kaasd/}"/*.go; then
     echo "$package"
   fi
 done)
+quick=$(grep -Ev "$slow" <<<"$packages")
 if [ "${SLOW:-}" = 1 ]; then
-  packages=$(grep -E "$slow" <<<"$packages")
+  race "$(grep -E "$slow" <<<"$packages")" -skip "$simulations|$volume|$releases"
+  race "$quick" -run "$repetitive"
 else
-  packages=$(grep -Ev "$slow" <<<"$packages")
+  race "$quick" -skip "$simulations|$volume|$releases|$repetitive"
 fi
-grep -E "$one_thread" <<<"$packages" | race -cpu 1
-# In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
-grep -Ev "$one_thread" <<<"$packages" | sort -r | race

@@ -27,7 +27,8 @@ var packagedFiles = []string{
 
 func TestPackages(t *testing.T) {
 	dist := t.TempDir()
-	run(t, harness.Root(), "env", "VERSION=v1.2.3-4-gabcdef0", "PLATFORMS=linux/"+runtime.GOARCH, "SBOM=0", "DIST="+dist, "scripts/dist.sh")
+	run(t, harness.Root(), "env", "GOGC=400", "VERSION=v1.2.3-4-gabcdef0", "PLATFORMS=linux/"+runtime.GOARCH,
+		"SBOM=0", "DIST="+dist, "scripts/dist.sh")
 	base := dist + "/kaasd_1.2.3+4.gabcdef0_linux_" + runtime.GOARCH
 	expect(t, run(t, dist, "env", "LC_ALL=C", "sha256sum", "--check", "sha256sums.txt"), ".tar.gz: OK", ".deb: OK", ".rpm: OK")
 
