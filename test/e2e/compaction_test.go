@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // TestCompactedTopic starts the cleaner with kafka-configs.sh, and reads the sparse
@@ -64,6 +65,7 @@ func TestCompactedTopic(t *testing.T) {
 // TestDowngrade checks that the last release of data format 1 opens a directory until
 // it has a compacted topic, and from then on rejects it without changes.
 func TestDowngrade(t *testing.T) {
+	soak.Only(t)
 	current := harness.RunSingleNode(t)
 	old := harness.NewBroker(harness.Release(t, "1160b06"), current.DataDir)
 	createConfiguredTopic(t, current, "plain", "min.cleanable.dirty.ratio=0.1", "preallocate=true")

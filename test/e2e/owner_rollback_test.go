@@ -38,7 +38,7 @@ func TestRollbackLoadsRecordsWithOwners(t *testing.T) {
 	offsets.Add(kadm.Offset{Topic: "t", At: 1})
 	harness.Must(t, kadm.NewClient(connect()).CommitAllOffsets(ctx, "simple", offsets))
 
-	for _, binary := range []string{harness.Release(t, "9f6ab4d"), harness.Binary(t)} {
+	for _, binary := range []string{harness.Release(t, harness.OlderInSoak("0.2.0")), harness.Binary(t)} {
 		harness.Must(t, b.Stop())
 		b.Binary = binary
 		harness.Must(t, b.Start())

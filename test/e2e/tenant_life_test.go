@@ -20,7 +20,7 @@ import (
 	"kaasd/test/soak"
 )
 
-// A team of 0.3.0 has a pool, ACLs, a certificate user and a running producer. It becomes a
+// An old team has a pool, ACLs, a certificate user and a running producer. It becomes a
 // namespace and is removed, and the commands announce each consequence.
 func TestOldTeamBecomesANamespaceAndIsRemoved(t *testing.T) {
 	t.Parallel()
@@ -30,7 +30,7 @@ func TestOldTeamBecomesANamespaceAndIsRemoved(t *testing.T) {
 				soak.Only(t)
 			}
 			t.Parallel()
-			s := startOldTeam(t, brokers, harness.Releases["0.3.0"])
+			s := startOldTeam(t, brokers, harness.OlderInSoak("0.3.0"))
 			s.upgrade(s.brokers...)
 			s.becomeNamespace()
 			s.remove()
@@ -43,7 +43,7 @@ func TestTenantCommandsBesideAnOldBroker(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
 	for _, brokers := range []int{1, 2} {
-		s := startOldTeam(t, brokers, "102aa602")
+		s := startOldTeam(t, brokers, harness.Releases["0.4.0"])
 		s.upgrade(s.brokers[1:]...)
 		s.run(1, "tenant create etl --admins=", `would take over .*topic etl\.pay`, "warning: broker 1 cannot list the effects")
 		s.run(0, "tenant create etl --admins= --adopt")

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/released"
 	"kaasd/test/soak"
 )
 
@@ -42,9 +43,10 @@ type deployment struct {
 	flags string
 	// stoppedBy is a variable that 0.1.0 ignored, and that later releases cannot honor
 	// without abandoning its data.
-	stoppedBy string
-	kill      bool // each broker that is replaced crashes
-	rollBack  bool // the upgrade from 0.3.0 is undone and repeated
+	stoppedBy  string
+	kill       bool // each broker that is replaced crashes
+	rollBack   bool // an upgrade from 0.3.0 or later is undone and repeated
+	tenantFile bool // tenants.file raises the format after that, instead of a command
 	// joinsCluster is set if 0.3.0 and later start only on a directory that already has data.
 	joinsCluster bool
 }
@@ -65,7 +67,7 @@ var deployments = []deployment{
 		KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE=true KAFKA_ENABLE_KRAFT=yes ALLOW_PLAINTEXT_LISTENER=yes`},
 	{name: "Bitnami node ID", env: inImage + "KAFKA_CFG_NODE_ID=0", stoppedBy: "KAFKA_CFG_NODE_ID"},
 	{name: "Bitnami directory", env: inImage + "KAFKA_CFG_LOG_DIRS=other", stoppedBy: "KAFKA_CFG_LOG_DIRS"},
-	{name: "file", flags: "--config kaasd.yaml --quota-model kafka --group-initial-rebalance-delay-ms 0", kill: true, rollBack: true},
+	{name: "file", flags: "--config kaasd.yaml --quota-model kafka --group-initial-rebalance-delay-ms 0", kill: true, rollBack: true, tenantFile: true},
 	{name: "flags", flags: `--listeners PLAINTEXT://$KAFKA --http-listen $HTTP --log-disk-reserve 0 --node-id 7 --quota-model kafka
 		--data-dir vol --memory-limit 512MiB --log-flush always --group-initial-rebalance-delay-ms 0`, rollBack: true},
 }
@@ -74,10 +76,13 @@ var deployments = []deployment{
 // environment and directory and under running clients.
 func TestUpgradeFromRelease(t *testing.T) {
 	current := harness.Binary(t)
-	for _, version := range []string{"0.1.0", "0.2.0", "0.3.0"} {
-		old := harness.Release(t, harness.Releases[version])
+	for version, commit := range harness.Releases {
+		if version != harness.NewestRelease && !soak.On {
+			continue
+		}
+		old, release := harness.Release(t, commit), released.Release(version)
 		for _, d := range deployments {
-			if d.joinsCluster && version == "0.3.0" {
+			if d.joinsCluster && release.Since("0.3.0") {
 				continue
 			}
 			t.Run(version+"/"+d.name, func(t *testing.T) {
@@ -105,12 +110,12 @@ func TestUpgradeFromRelease(t *testing.T) {
 				}
 
 				traffic.awaitProgress()
-				if d.rollBack && version == "0.3.0" {
-					s.rollBackUntilFirstTenant(traffic, old, current)
+				if d.rollBack && release.Since("0.3.0") {
+					s.rollBackUntilNewFormat(traffic, release, old, current)
 				}
 				traffic.stopAndCheck()
 				s.checkState(admin, clusterID)
-				if d.name == "Apache" && (version == "0.1.0" || soak.On) { // starts two JVMs
+				if d.name == "Apache" { // starts two JVMs
 					s.throttleProducerWithoutAcks(admin)
 				}
 				harness.Must(t, s.broker.Stop())
@@ -119,27 +124,48 @@ func TestUpgradeFromRelease(t *testing.T) {
 	}
 }
 
-// rollBackUntilFirstTenant replaces the current broker with 0.3.0 and upgrades again. It then
-// stores a tenant, after which 0.3.0 must refuse the directory and leave it as it is.
-func (s *site) rollBackUntilFirstTenant(tr *traffic, old, current string) {
+// rollBackUntilNewFormat replaces the current broker with a release and upgrades again. It then
+// stores a tenant that the release cannot read, which must refuse the directory and leave it as it is.
+func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old, current string) {
 	t := s.t
 	resumeWith := func(binary string) {
 		s.start(binary)
 		s.checkStored(tr)
 		tr.awaitProgress()
 	}
+	create := "tenant create shop --admins= --produce=1MiB"
+	refusal := `meta.properties: unsupported version "3" (expected 1 or 2)`
+	hasTenants := release.Since("0.4.0")
+	if hasTenants {
+		create += " --self-service"
+		refusal = `meta.properties: unsupported version "4" (expected 1, 2 or 3)`
+		harness.UseCommands(t, old, s.address, "old")
+		harness.UseCommands(t, current, s.address, "new")
+	}
+	s.run(current, create+" --dry-run")
+	tenants := s.run(current, "tenant export")
 	for _, binary := range []string{old, current} {
 		s.stop()
 		resumeWith(binary)
+		if hasTenants {
+			s.checkTenants(binary, tenants)
+		}
 	}
 
-	tenant := func(args ...string) string {
-		return harness.Run(t, harness.Command(current, append([]string{"tenant", "--bootstrap-server", s.address}, args...)...))
+	if hasTenants && s.tenantFile {
+		path := filepath.Join(s.dir, "tenants.yaml")
+		harness.Must(t, os.WriteFile(path, []byte("version: 2\ntenants: [{name: shop, admins: [], produce: 1MiB}]"), 0o600))
+		s.stop()
+		s.start(current, "--tenants-file", path)
+	} else {
+		s.run(current, create)
 	}
-	tenant("create", "shop", "--admins=", "--produce=1MiB")
-	tenants := tenant("export")
+	tenants = s.run(current, "tenant export")
+	if !strings.Contains(tenants, "name: shop") {
+		t.Fatalf("got the tenants\n%swant shop", tenants)
+	}
 	s.stop()
-	expectRefusal(t, filepath.Join(s.dir, "vol"), `meta.properties: unsupported version "3" (expected 1 or 2)`, func() error {
+	expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
 		p, err := harness.StartBroker(s.command(old, "start"))
 		if err == nil {
 			p.Kill()
@@ -147,8 +173,19 @@ func (s *site) rollBackUntilFirstTenant(tr *traffic, old, current string) {
 		return err
 	})
 	resumeWith(current)
-	if got := tenant("export"); got != tenants || !strings.Contains(got, "name: shop") {
-		t.Errorf("got the tenants\n%swant shop, as in\n%s", got, tenants)
+	s.checkTenants(current, tenants)
+}
+
+// run runs a command against the broker.
+func (s *site) run(binary, line string) string {
+	s.t.Helper()
+	return harness.Run(s.t, harness.CommandLine(binary, s.address, line))
+}
+
+func (s *site) checkTenants(binary, want string) {
+	s.t.Helper()
+	if got := s.run(binary, "tenant export"); got != want {
+		s.t.Errorf("got the tenants\n%swant\n%s", got, want)
 	}
 }
 
@@ -192,8 +229,8 @@ func (s *site) command(binary string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-func (s *site) start(binary string) {
-	p, err := harness.StartBroker(s.command(binary, "start"))
+func (s *site) start(binary string, flags ...string) {
+	p, err := harness.StartBroker(s.command(binary, append([]string{"start"}, flags...)...))
 	harness.Must(s.t, err)
 	s.t.Cleanup(p.Kill)
 	s.broker = p

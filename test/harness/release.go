@@ -6,10 +6,24 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kaasd/test/soak"
 )
 
 // Releases maps each released version to its commit.
-var Releases = map[string]string{"0.1.0": "1160b06", "0.2.0": "9f6ab4d", "0.3.0": "6c16476"}
+var Releases = map[string]string{"0.1.0": "1160b06", "0.2.0": "9f6ab4d", "0.3.0": "6c16476", "0.4.0": "102aa602"}
+
+// NewestRelease is the only release that tests run outside the soak, because each takes a
+// minute or more to build.
+const NewestRelease = "0.4.0"
+
+// OlderInSoak returns the commit of a version in the soak, and otherwise that of NewestRelease.
+func OlderInSoak(version string) string {
+	if soak.On {
+		return Releases[version]
+	}
+	return Releases[NewestRelease]
+}
 
 // Release returns the path of a released kaasd binary. The first call builds it from the
 // repository's history into the cache directory.
@@ -40,7 +54,8 @@ func ReleasedProgram(t testing.TB, commit, program string) string {
 	defer os.RemoveAll(staging)
 	built := filepath.Join(staging, program)
 	build := exec.Command("go", "build", "-C", source, "-trimpath", "-ldflags=-s", "-o", built, "./cmd/"+program)
-	build.Env = append(build.Environ(), "CGO_ENABLED=0") // shares the build cache with "make build"
+	// Without cgo, it shares the build cache with "make build".
+	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}

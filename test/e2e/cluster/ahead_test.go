@@ -14,10 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // Release 0.2.0 takes over a transaction of which the log has only what was registered ahead.
 func TestEarlierReleaseCommitsAPresumedTransaction(t *testing.T) {
+	soak.Only(t)
 	t.Parallel()
 	s := prepareScenario(t, harness.RunEtcd(t, 1), 4*time.Second)
 	coordinator := s.AddNode()

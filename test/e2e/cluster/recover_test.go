@@ -72,6 +72,7 @@ func (s *scenario) recoverEtcd() {
 }
 
 func TestRecoverBucketOfEarlierRelease(t *testing.T) {
+	soak.Only(t)
 	t.Parallel()
 	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--cluster-lease=5m", "--cluster-checkpoint-interval=1h")
 	current := c.Binary

@@ -250,7 +250,7 @@ func TestControllerCompactsEtcd(t *testing.T) {
 		s.AddNode("--cluster-etcd-history-retention=1s")
 	}
 	s.must(s.Start())
-	s.Binary = harness.Release(t, "9f6ab4d")
+	s.Binary = harness.Release(t, harness.OlderInSoak("0.2.0"))
 	old := s.AddNode()
 	s.startLoad()
 

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // After a rollback, the release must still snapshot and copy the metadata, and recover from
 // that copy. It would refuse if an owner were a field or a change that it does not know.
 func TestEarlierReleaseKeepsTopicOwners(t *testing.T) {
+	soak.Only(t)
 	t.Parallel()
 	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--cluster-lease=5m", "--cluster-checkpoint-interval=1h")
 	s := &scenario{t: t, Cluster: c}

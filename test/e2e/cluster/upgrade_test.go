@@ -4,7 +4,9 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,41 +19,104 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kaasd/test/harness"
+	"kaasd/test/released"
 	"kaasd/test/soak"
 )
 
-// newerFormat is how releases without stored tenants refuse a cluster that has some.
-const newerFormat = "version 2, but this release reads version 1 (upgrade kaasd)"
+// newFormat is the first format that a release cannot read.
+type newFormat struct {
+	flags   []string          // each makes "tenant create" use it
+	configs map[string]string // of a tenant that uses it
+	lack    string            // why the current broker rejects that tenant beside the release
+	advice  string            // of a command whose request reaches the release instead
+	refusal string            // why the release refuses a cluster that has it
+}
+
+var (
+	storedTenants = newFormat{
+		flags:   []string{"--produce=1MiB"},
+		configs: map[string]string{"users": "shop"},
+		lack:    "would ignore stored tenants",
+		advice:  "one of its brokers runs kaasd 0.3.0 or earlier",
+		refusal: "version 2, but this release reads version 1 (upgrade kaasd)",
+	}
+	teamKeys = newFormat{
+		flags:   []string{"--self-service", "--protected=orders", "--restricted=shop.reader"},
+		configs: map[string]string{"users": "shop", "prefix": "shop.", "protected": "orders"},
+		lack:    "cannot read the tenant keys",
+		advice:  "a broker runs an earlier release of kaasd, which does not know the tenant key",
+		refusal: "version 3, but this release reads version 2 (upgrade kaasd)",
+	}
+)
 
 // TestUpgradeAndRollBack runs an earlier release beside this one, and goes back to it until
-// the first tenant is stored.
+// a tenant raises the format.
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
-	t.Run("0.3.0", func(t *testing.T) {
-		t.Parallel()
-		u := prepareUpgrade(t, "0.3.0")
-		u.shareSettings()
-		u.run("0.3.0")
-	})
-	// Its brokers neither advance the heartbeat nor record their settings or their version.
-	t.Run("0.2.0", func(t *testing.T) {
-		soak.Only(t)
-		t.Parallel()
-		prepareUpgrade(t, "0.2.0").run("devel")
-	})
+	formats := map[string]newFormat{"0.2.0": storedTenants, "0.3.0": storedTenants, harness.NewestRelease: teamKeys}
+	for version, format := range formats {
+		t.Run(version, func(t *testing.T) {
+			if version != harness.NewestRelease {
+				soak.Only(t)
+			}
+			t.Parallel()
+			u := prepareUpgrade(t, version, format)
+			if version == "0.2.0" {
+				// Its brokers neither advance the heartbeat nor record their settings or their version.
+				u.run("devel")
+				return
+			}
+			u.shareSettings()
+			u.run(version)
+		})
+	}
+}
+
+// Commands and the tenant file say that a broker of 0.4.0 is in their way. The file applies once it is gone.
+func TestNewTenantFeaturesWaitForTheLastOldBroker(t *testing.T) {
+	t.Parallel()
+	u := prepareUpgrade(t, "0.4.0", teamKeys)
+	path := filepath.Join(t.TempDir(), "tenants.yaml")
+	u.must(os.WriteFile(path, []byte("version: 2\ntenants: [{name: shop, produce: 1MiB}]"), 0o600))
+	u.BinaryFlags = func(int32) map[string][]string { return map[string][]string{u.current: {"--tenants-file", path}} }
+	awaitOutput := func(line, want string) {
+		u.eventually(func() error {
+			if out, err := u.command(line).CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+				return fmt.Errorf("%s: got %q and error %v, want %q", line, out, err, want)
+			}
+			return nil
+		})
+	}
+	u.must(u.Grow(2))
+	harness.Run(t, u.command("tenant create crm --admins="))
+	for _, line := range []string{"tenant set crm --protected=orders", "user add crm.reader --restricted --password-stdin"} {
+		cmd := u.command(line)
+		cmd.Stdin = strings.NewReader("a-long-password\n")
+		u.wantExit(cmd, 5, u.format.advice)
+	}
+	u.restart(u.current, u.Node(1))
+	awaitOutput("tenant list", "broker 2 runs kaasd 0.4.0")
+	u.restart(u.current, u.Node(2))
+	awaitOutput("tenant export", "name: shop")
+	u.stopAll()
+	u.wantReleaseRefused()
 }
 
 // upgrade is a scenario whose brokers begin with the binary of a release.
 type upgrade struct {
 	*scenario
 	released, current string
+	format            newFormat
+	hasTenants        bool // the release can store them
 }
 
-func prepareUpgrade(t *testing.T, version string) *upgrade {
-	released := harness.Release(t, harness.Releases[version])
+func prepareUpgrade(t *testing.T, version string, format newFormat) *upgrade {
+	binary := harness.Release(t, harness.Releases[version])
 	s := prepareScenario(t, harness.RunEtcd(t, 1), 4*time.Second)
-	u := &upgrade{scenario: s, released: released, current: s.Binary}
-	s.Binary = released
+	u := &upgrade{scenario: s, released: binary, current: s.Binary, format: format}
+	u.hasTenants = released.Release(version).Since("0.4.0")
+	s.Binary = binary
+	s.Flags = append(s.Flags, "--authorizer-class-name=acl", "--super-users=User:ANONYMOUS")
 	return u
 }
 
@@ -79,19 +144,31 @@ func (u *upgrade) run(reported string) {
 	u.awaitHealthy()
 	u.killAllBut(u.Node(1))
 	u.restartWith(u.current, u.Node(2))
-	u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which would ignore stored tenants")
+	u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which " + u.format.lack)
+	if u.hasTenants {
+		harness.UseCommands(u.t, u.current, u.Node(1).Address, "new")
+	}
 	u.restartWith(u.current, u.Node(3))
+	if u.hasTenants {
+		harness.UseCommands(u.t, u.released, u.Node(1).Address, "old")
+	}
+	tenants := harness.Run(u.t, u.command("tenant export"))
 
 	u.restartWith(u.released, u.Nodes...)
+	if u.hasTenants {
+		if got := harness.Run(u.t, u.command("tenant export")); got != tenants {
+			u.t.Errorf("got the tenants\n%swant\n%s", got, tenants)
+		}
+	}
 	u.awaitMetric(`kaasd_cluster_gc_deleted_objects_total{reason="wal"}`)
 	u.restartWith(u.current, u.Nodes...)
 
-	harness.Run(u.t, u.createTenant())
+	harness.Run(u.t, u.createTenant(u.format.flags[0]))
 	u.stopAll()
 	u.wantReleaseRefused()
 	u.must(u.Start())
 	u.awaitHealthy()
-	if got := harness.Run(u.t, u.tenantCommand("export")); !strings.Contains(got, "name: shop") {
+	if got := harness.Run(u.t, u.command("tenant export")); !strings.Contains(got, "name: shop") {
 		u.t.Errorf("got the tenants %q, want shop", got)
 	}
 	u.verify()
@@ -104,16 +181,20 @@ func (u *upgrade) run(reported string) {
 
 	// Without etcd, the bucket alone must stop the release.
 	u.wipeEtcd()
-	u.wantExit(harness.Command(u.released, append([]string{"cluster", "recover"}, u.StoreFlags()...)...), 1, newerFormat)
+	u.wantExit(harness.Command(u.released, append([]string{"cluster", "recover"}, u.StoreFlags()...)...), 1, u.format.refusal)
 }
 
 func (u *upgrade) restartWith(binary string, nodes ...*harness.Node) {
+	u.restart(binary, nodes...)
+	u.awaitHealthy()
+}
+
+func (u *upgrade) restart(binary string, nodes ...*harness.Node) {
 	for _, n := range nodes {
 		u.must(n.Stop())
 		n.Binary = binary
 		u.must(n.Start())
 	}
-	u.awaitHealthy()
 }
 
 // killAllBut lets the survivor take over logs from the WAL of the other release.
@@ -125,12 +206,12 @@ func (u *upgrade) killAllBut(survivor *harness.Node) {
 	u.must(u.Start())
 }
 
-func (u *upgrade) tenantCommand(args ...string) *exec.Cmd {
-	return harness.Command(u.current, append([]string{"tenant", "--bootstrap-server", u.Node(1).Address}, args...)...)
+func (u *upgrade) command(line string) *exec.Cmd {
+	return harness.CommandLine(u.current, u.Node(1).Address, line)
 }
 
-func (u *upgrade) createTenant() *exec.Cmd {
-	return u.tenantCommand("create", "shop", "--admins=", "--produce=1MiB")
+func (u *upgrade) createTenant(flag string) *exec.Cmd {
+	return u.command("tenant create shop --admins= " + flag)
 }
 
 // wantTenantRejected tries to store a tenant while broker 1 is upgraded and another is not. A
@@ -138,18 +219,20 @@ func (u *upgrade) createTenant() *exec.Cmd {
 func (u *upgrade) wantTenantRejected(cause string) {
 	client := u.connect()
 	defer client.Close()
-	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker,
-		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "kaasd.tenant.shop.users", Value: new("shop")}},
-	}}}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	for key, value := range u.format.configs {
+		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: "kaasd.tenant.shop." + key, Value: &value}
+		resource.Configs = append(resource.Configs, config)
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	resp, err := req.RequestWith(u.t.Context(), client.Broker(1))
 	u.must(err)
 	r := resp.Resources[0]
 	if r.ErrorCode != kerr.InvalidConfig.Code || !strings.Contains(*r.ErrorMessage, cause) {
 		u.t.Fatalf("got %+v, want INVALID_CONFIG and %q", r, cause)
 	}
-	for range 10 { // each of the command's requests goes to a random broker
-		u.wantExit(u.createTenant(), 5, cause, "one of its brokers runs kaasd 0.3.0 or earlier")
+	for i := range 18 { // each of the command's requests goes to a random broker
+		u.wantExit(u.createTenant(u.format.flags[i%len(u.format.flags)]), 5, cause, u.format.advice)
 	}
 }
 
@@ -160,8 +243,8 @@ func (u *upgrade) wantReleaseRefused() {
 	n.Binary = u.released
 	err := n.Start()
 	n.Binary = u.current
-	if err == nil || !strings.Contains(err.Error(), "exit status 1\n") || !strings.Contains(err.Error(), newerFormat) {
-		u.t.Fatalf("got %v, want exit code 1 and %q", err, newerFormat)
+	if err == nil || !strings.Contains(err.Error(), "exit status 1\n") || !strings.Contains(err.Error(), u.format.refusal) {
+		u.t.Fatalf("got %v, want exit code 1 and %q", err, u.format.refusal)
 	}
 	if diff := cmp.Diff(before, u.listStores()); diff != "" {
 		u.t.Errorf("the release changed the stores (-before +after):\n%s", diff)

@@ -37,8 +37,8 @@ func TestSystemd(t *testing.T) {
 		t.Setenv("DEBS", debs)
 		buildDeb(t, harness.Root(), nextVersion, debs+"/new/dist")
 		source := t.TempDir()
-		run(t, "bash", "-c", `set -o pipefail; git archive "$0" | tar -xC "$1"`, harness.Releases["0.3.0"], source)
-		buildDeb(t, source, "0.3.0", debs+"/old/dist")
+		run(t, "bash", "-c", `set -o pipefail; git archive "$0" | tar -xC "$1"`, harness.Releases[harness.NewestRelease], source)
+		buildDeb(t, source, harness.NewestRelease, debs+"/old/dist")
 	}
 	if !sandbox.Enter(t) {
 		return
@@ -154,7 +154,7 @@ func testUpgrade(t *testing.T) {
 	edited := shell(t, "cat /etc/kaasd/*")
 	shell(t, documented(t, "sudo systemctl enable "))
 	metrics := []string{"-fsS", "http://localhost:9404/metrics"}
-	expect(t, run(t, "curl", metrics...), `version="0.3.0"`)
+	expect(t, run(t, "curl", metrics...), `version="`+harness.NewestRelease+`"`)
 	produce(t, localBroker, "before")
 
 	installDeb(t, "new")

@@ -209,6 +209,7 @@ func TestGroupsFollowLeadersToOtherZones(t *testing.T) {
 
 // The released broker has the oldest registration, so it is the controller until it stops.
 func TestRacksBesideAReleaseThatIgnoresThem(t *testing.T) {
+	soak.Only(t)
 	c := &zonedCluster{t: t, Cluster: harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t))}
 	released := harness.Release(t, "9f6ab4d")
 	c.AddNode().Binary = released
