@@ -29,7 +29,7 @@ func (b *Broker) adminDeps() admin.Deps {
 		ResolveShared:  b.quotas.ResolveShared,
 		Usage:          b.quotas.Usage,
 		Peaks:          b.quotas.Peaks,
-		Policy:         b.quotas.PolicyStatus,
+		Policy:         b.sharedLimits,
 		Connections:    b.connections,
 		Users:          b.users,
 		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(watch.TriggerHTTP) },

@@ -91,6 +91,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	c.serveViews()
 	c.openTenants()
 	c.serveTenantFile()
+	c.serveSubscribers()
 	c.quotas = c.openQuotas()
 	b.openClusterCoordinators(identity.Shards, c.member, c.peers)
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
@@ -12,6 +13,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -52,6 +54,17 @@ func (b *Broker) followTenants() {
 			apply(next)
 		}
 	})
+}
+
+// sharedLimits adds the imports from the metadata, because the policy does not follow them.
+func (b *Broker) sharedLimits(now time.Time) report.PolicyStatus {
+	status, tenants := b.quotas.PolicyStatus(now), b.metadata.Image().Tenants()
+	for i, pool := range status.Pools {
+		if t := tenants.Get(pool.Name); t != nil {
+			status.Pools[i].Imports = stored.SplitList(t.Configs[stored.KeyImports])
+		}
+	}
+	return status
 }
 
 // changePolicy changes a source, and passes the resulting policy to the enforcer and the ledger.

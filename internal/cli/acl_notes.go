@@ -84,7 +84,7 @@ func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, s
 // full returns an ACL as the broker stores it for the caller.
 func (n aclTenantNotes) full(a aclrule.ACL) (kafka.ACL, error) {
 	acl := kafka.ACL{
-		Principal: a.Principal, Permission: kafka.Permission(a.Permission),
+		Principal: a.Principal, Permission: kafka.Permission(a.Permission), Operation: kafka.Operation(a.Operation),
 		Type: kafka.ResourceType(a.Type), Name: a.Name, Pattern: kafka.PatternType(a.Pattern),
 	}
 	if n.own == nil {
@@ -108,7 +108,7 @@ func (n aclTenantNotes) aboutNew(acls []aclrule.ACL) {
 			n.noteOnce("note: " + why)
 		case t == nil && auth.BelongsTo(n.own, a):
 			n.noteOnce(fmt.Sprintf("note: %s is not a member of tenant %s, and must use the full name %q; "+
-				"if it is in a namespace, the rule has no effect", user, n.own.Name, a.Name))
+				"if it is in a namespace, it can only read topics, and only after its tenant imports them", user, n.own.Name, a.Name))
 		case auth.BelongsTo(t, a) || allowsAllNames:
 			n.aboutUser(user)
 		}

@@ -99,7 +99,7 @@ func TestRulesWithoutEffectInATenantGetANote(t *testing.T) {
 	b.createTenant("ads", "--namespace")
 	b.want("acl add --user web.app --deny --operation read --topic salaries", `no effect .* full name "web\.salaries"`, "added 1 ACL")
 	b.wantWithout("acl add --user web.app --deny --operation read --topic web.salaries", "note")
-	b.want("acl add --user ads --operation read --topic web.events", `no effect .* full name "ads\.web\.events"`)
+	b.want("acl add --user ads --operation read --topic web.events", `no effect on it until the tenant imports`)
 	// The admin gets the same note for a member of another namespace as for any outsider.
 	for _, user := range []string{"ads", "ann"} {
 		web.want("acl add --operation write --topic events --user "+user,

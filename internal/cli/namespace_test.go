@@ -39,7 +39,7 @@ var ownerOfAPrivateTopic = regexp.MustCompile(`, owned by user admin|("owner":)(
 
 // noteOnOutsider matches what only a namespace's admin is told, when it adds a rule for another user.
 var noteOnOutsider = regexp.MustCompile(`note: (app|audit|etl) is not a member of tenant (shop|bank), and must use the full name ` +
-	`"(shop|bank)\.(orders|billing|tx|etl\.|)"; if it is in a namespace, the rule has no effect\n`)
+	`"(shop|bank)\.(orders|billing|tx|etl\.|)"; if it is in a namespace, it can only read topics, .*\n`)
 
 // transcript runs commandsOfATeam and returns their output. The commands for ACLs run as admin.
 func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {

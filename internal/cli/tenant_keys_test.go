@@ -67,10 +67,12 @@ func TestProtectionOutlastsATenantFileThatOmitsIt(t *testing.T) {
 		b.must("tenant apply DIR/t.yaml")
 	}
 	apply("fetch: 1MiB")
+	shop.wantError("topic delete shop.orders --dry-run -o json", exit.Rejected, "is protected", `"would_delete":\[\]`)
 	b.wantError("topic delete shop.orders --yes", exit.Rejected, "is protected")
 	shop.want("tenant describe", "protected +orders", `restricted +shop\.ro`, "self_service +true")
 	apply("protected: [], self_service: false")
-	shop.want("tenant describe", `restricted +shop\.ro`, "self_service +false")
+	shop.want("tenant describe", `restricted +shop\.ro`)
+	shop.wantWithout("tenant describe", "self_service")
 	b.must("topic delete shop.orders --yes")
 }
 

@@ -125,20 +125,41 @@ func (t *topicCommand) delete(c *cobra.Command, names []string) error {
 		return err
 	}
 	defer cluster.Close()
+	unprotected, protectedErr := t.checkUse(c.Context(), cluster, names)
 	if t.change.dryRun {
-		found, err := t.previewDeletion(c.Context(), cluster, names, t.out)
+		found, err := t.previewDeletion(c.Context(), cluster, unprotected, t.out)
 		t.note("not applied: --dry-run")
-		return errors.Join(err, t.printDryDeletion(found))
+		return errors.Join(protectedErr, err, t.printDryDeletion(found))
 	}
 	if !t.change.yes {
 		if isTerminal(t.in) {
-			_, _ = t.previewDeletion(c.Context(), cluster, names, t.err) // the deletion reports the errors
+			_, _ = t.previewDeletion(c.Context(), cluster, unprotected, t.err) // the deletion reports the errors
 		}
 		if err := t.confirm(fmt.Sprintf("delete %s on %s", strings.Join(names, ", "), cluster.Address)); err != nil {
 			return err
 		}
 	}
 	return t.forEach("topic", names, "deleted", func(name string) error { return cluster.DeleteTopic(c.Context(), name) })
+}
+
+// checkUse warns about the topics that other tenants import, and returns an error for the protected ones.
+func (t *topicCommand) checkUse(ctx context.Context, cluster *client.Cluster, names []string) (unprotected []string, err error) {
+	for _, name := range names {
+		use, useErr := cluster.TopicUse(ctx, name) // a deletion needs no DescribeConfigs, so other errors do not count
+		if exit.Code(useErr) == exit.Unreachable {
+			return nil, useErr
+		}
+		if len(use.Importers) > 0 {
+			t.note("warning: topic %s is imported by tenant %s", name, strings.Join(use.Importers, ", "))
+		}
+		if !use.Protected {
+			unprotected = append(unprotected, name)
+			continue
+		}
+		err = errors.Join(err, exit.Errorf(exit.Rejected,
+			"topic %q is protected (first take it off its tenant's list, with --protected or --unset protected of kaasd tenant set)", name))
+	}
+	return unprotected, err
 }
 
 // previewDeletion shows the size of each topic, and returns those that exist.

@@ -26,6 +26,7 @@ type describedTopic struct {
 	Name       string               `json:"name"`
 	Tenant     string               `json:"tenant,omitempty"`
 	Owner      *client.Owner        `json:"owner"`
+	Importers  []string             `json:"imported_by,omitempty"` // tenants
 	Size       *int64               `json:"size_bytes"`
 	Partitions []describedPartition `json:"partitions"`
 	Configs    []client.TopicConfig `json:"configs"`
@@ -116,6 +117,11 @@ func (t *topicDescribe) addConfigs(ctx context.Context, cluster *client.Cluster,
 	}
 	d.Retention = slices.DeleteFunc(slices.Clone(configs), func(c client.TopicConfig) bool { return !slices.Contains(retentionKeys, c.Key) })
 	d.Configs = slices.DeleteFunc(configs, func(c client.TopicConfig) bool { return !t.allConfigs && c.Source != "topic" })
+	use, err := cluster.TopicUse(ctx, d.Name)
+	if err != nil {
+		return err
+	}
+	d.Importers = use.Importers
 	d.Owner, err = cluster.TopicOwner(ctx, d.Name)
 	return err
 }
@@ -127,6 +133,9 @@ func (t *topicDescribe) print(d describedTopic) {
 	}
 	if d.Owner != nil {
 		facts = append(facts, "owned by "+d.Owner.Type+" "+d.Owner.Name)
+	}
+	if len(d.Importers) > 0 {
+		facts = append(facts, "imported by tenant "+strings.Join(d.Importers, ", "))
 	}
 	t.printLine("topic %s: %s", d.Name, strings.Join(facts, ", "))
 	partitions := [][]string{{"PARTITION", "LEADER", "REPLICAS", "ISR", "START", "STABLE", "END", "SIZE"}}

@@ -39,7 +39,7 @@ func (c *Coordinator) matchTopics(now time.Time, name string, h *consumer.Heartb
 		}
 	})
 	if regex := epoch.ValueOr(h.Regex, stale); regex != "" && h.Epoch >= 0 {
-		return consumer.MatchTopics(regex, h.RegexAfter, image, visible)
+		return consumer.MatchTopics(regex, h.Namespace, image, visible)
 	}
 	return nil, nil
 }

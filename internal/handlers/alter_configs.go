@@ -90,6 +90,9 @@ func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
 	errs := c.checkConfigEdits(edits)
 	var inMetadata []int // indexes of the valid edits that change the metadata
 	for i, e := range edits {
+		if errs[i] == nil {
+			errs[i] = c.checkImportEdit(e)
+		}
 		if e.inMemory == nil && errs[i] == nil {
 			inMetadata = append(inMetadata, i)
 		}

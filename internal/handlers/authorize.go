@@ -38,6 +38,9 @@ func (c *call) operations(r kafka.Resource) int32 {
 
 // isAuthorized reports whether the client may perform op on r. It logs nothing.
 func (c *call) isAuthorized(op kafka.Operation, r kafka.Resource) bool {
+	if c.names.Imports(r) {
+		return c.mayUseImport(op, r)
+	}
 	r, inside := c.names.Scope(r)
 	return inside && c.h.Authorizer.Authorize(c.caller(), op, r)
 }
@@ -60,6 +63,9 @@ func (c *call) deny(op kafka.Operation, r kafka.Resource) error {
 }
 
 func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {
+	if c.names.Imports(r) {
+		return c.errImportDenied(op, r)
+	}
 	if c.names.Contains(r) {
 		r.Name = c.names.Local(r)
 	} else if r.Type == kafka.ResourceCluster {

@@ -67,12 +67,16 @@ func (c *call) autoCreateOne(d *metadata.Draft, growth *partitionGrowth, name st
 	return d.Topic(name)
 }
 
-// creatableTopics excludes Kafka's internal topics. kaasd does not write to them, and a
+// isNeverAutoCreated covers imports and Kafka's internal topics. kaasd does not write to those, and a
 // stored __consumer_offsets would hide the one that the group coordinator serves.
+func (c *call) isNeverAutoCreated(name string) bool {
+	return c.isImport(name) || kafka.IsInternalTopic(c.localTopic(name))
+}
+
 func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
 	var names []string
 	for _, t := range requested {
-		if t.Name == nil || !t.TopicID.IsZero() || kafka.IsInternalTopic(c.localTopic(*t.Name)) || c.checkNewTopic(c.image, *t.Name) != nil {
+		if t.Name == nil || !t.TopicID.IsZero() || c.isNeverAutoCreated(*t.Name) || c.checkNewTopic(c.image, *t.Name) != nil {
 			continue
 		}
 		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {

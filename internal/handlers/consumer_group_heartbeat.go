@@ -37,13 +37,16 @@ func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (re
 	if err := c.admitConsumerGroup(kafka.OpRead, req.GroupID); err != nil {
 		return result, err
 	}
+	if err := c.reauthorizeSubscription(req.GroupID, req.MemberID, req.MemberEpoch, req.SubscribedTopicNames != nil); err != nil {
+		return result, err
+	}
 	if err := c.authorizeDescribeAll(req.SubscribedTopicNames); err != nil {
 		return result, err
 	}
 	h := &consumer.Heartbeat{
 		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
 			ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs},
-		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, RegexAfter: c.names.Prefix(), Assignor: req.ServerAssignor,
+		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, Namespace: c.names, Assignor: req.ServerAssignor,
 	}
 	if req.TopicPartitions != nil {
 		var owned []epoch.Unit

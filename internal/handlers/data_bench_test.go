@@ -78,6 +78,27 @@ func BenchmarkData(b *testing.B) {
 	}
 }
 
+// BenchmarkNamespace measures a member's requests for a topic of its own.
+func BenchmarkNamespace(b *testing.B) {
+	r, shop := newTenantFixture(b), team("shop", "shop")
+	shop.Configs["namespace"] = "true"
+	r.commit(shop)
+	p, id := r.sessionOf("shop.app"), r.topic("shop.orders", 1).ID
+	p.produce(13, "", id, sized(200))
+	run := func(name string, frame []byte) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			request := requestOf(frame)
+			for b.Loop() {
+				p.serve(request, frame)
+			}
+		})
+	}
+	run("fetch v12", p.frame(kafka.KeyFetch, 12, fetchFrom("orders", id, 0, 0)))
+	run("fetch v18", p.frame(kafka.KeyFetch, 18, fetchFrom("", id, 0, 0)))
+	run("produce v9", p.frame(kafka.KeyProduce, 9, produceTo("orders", id, 0, 1, sized(200))))
+}
+
 func benchData(b *testing.B, r *fixture, size int, suffix string) {
 	p := r.connect(plainListener)
 	for name, frame := range dataFrames(b, r, p, size) {

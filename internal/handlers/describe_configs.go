@@ -13,7 +13,8 @@ import (
 //
 // Differs from Kafka: client metrics have no configs, and root is the only
 // logger. Brokers have the configs kaasd.*, of which a member reads those of its tenant.
-// Topics have kaasd.owner. A request for one broker can ask for kaasd.plan.
+// Topics have kaasd.owner, kaasd.importers and kaasd.protected. A request for one broker
+// can ask for kaasd.plan.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
 	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
 		return configResource{requested.ResourceType, requested.ResourceName}
@@ -112,7 +113,7 @@ func (c *call) topicConfigs(name string, keys []string) ([]metadata.Entry, error
 	if !ok {
 		return nil, errUnknownTopic
 	}
-	return append(c.image.TopicConfigs(t), c.ownerEntries(t, keys)...), nil
+	return append(c.image.TopicConfigs(t), slices.Concat(c.ownerEntries(t, keys), c.deletionEntries(t, keys))...), nil
 }
 
 // selectConfigs returns the entries with the given keys. A null or empty list selects

@@ -29,19 +29,24 @@ func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest)
 	}
 	if req.Topics == nil {
 		for _, t := range c.listedTopics() {
-			if c.mayList(kafka.TopicResource(t.Name)) {
+			if c.listsStorageOf(t) {
 				dir.Topics = append(dir.Topics, h.partitionSizes(t, nil))
 			}
 		}
 	}
 	for _, requested := range topics {
-		if t, ok := c.image.Topic(requested.Topic); ok && c.mayList(kafka.TopicResource(t.Name)) {
+		if t, ok := c.image.Topic(requested.Topic); ok && c.listsStorageOf(t) {
 			dir.Topics = append(dir.Topics, h.partitionSizes(t, requested.Partitions))
 		}
 	}
 	dir.Topics = slices.DeleteFunc(dir.Topics, func(t message.DescribeLogDirsResponseTopic) bool { return len(t.Partitions) == 0 })
 	resp.Results = append(resp.Results, dir)
 	return resp, nil
+}
+
+// listsStorageOf leaves out imports, which consoles would add to the tenant's storage.
+func (c *call) listsStorageOf(t *metadata.Topic) bool {
+	return !c.isImport(t.Name) && c.mayList(kafka.TopicResource(t.Name))
 }
 
 var logDirTopics = topicList[message.DescribeLogDirsTopic, int32, string]{

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
@@ -33,7 +34,8 @@ func (c *call) planEntries(r configResource, keys []string) ([]metadata.Entry, e
 	return []metadata.Entry{{Value: v, Property: &planProperty}}, nil
 }
 
-// validateProposal returns the error that IncrementalAlterConfigs would return after the cleanup.
+// validateProposal returns the error that IncrementalAlterConfigs would return after the cleanup,
+// except that of checkUnsubscribed.
 func (c *call) validateProposal(req tenantplan.Request) (stored.Edit, error) {
 	r := configResource{kind: configBroker}
 	edits := []configEdit{{resource: r, next: r.overrides}}
@@ -150,7 +152,13 @@ func (c *call) redact(e *tenantplan.Effect) {
 	show := func(name string) (string, bool) { return name, seesCluster }
 	switch e.Of {
 	case tenantplan.OfTopic:
-		show = resource(kafka.TopicResource, false)
+		show = c.withGrantedImports(resource(kafka.TopicResource, false))
+	case tenantplan.OfImport:
+		seesKeys := seesConfigs || c.names != nil // an admin can change only its own
+		show = func(name string) (string, bool) { return name, seesKeys }
+		if !seesKeys {
+			e.From, e.To = "", ""
+		}
 	case tenantplan.OfGroup:
 		show = resource(kafka.GroupResource, seesCluster)
 	case tenantplan.OfGroupConfig:
@@ -174,6 +182,18 @@ func (c *call) redact(e *tenantplan.Effect) {
 	}
 	if !seesCluster && e.Hosts != "" {
 		e.Hosts = "from some addresses"
+	}
+}
+
+// withGrantedImports makes show accept the topics that a member may describe once they are imported.
+// They keep their full names, because the change can give the local ones to other topics.
+func (c *call) withGrantedImports(show func(string) (string, bool)) func(string) (string, bool) {
+	standard, hasACLs := c.h.Authorizer.(*auth.Standard)
+	return func(name string) (string, bool) {
+		if r := kafka.TopicResource(name); hasACLs && !c.names.Contains(r) {
+			return name, standard.GrantsImport(c.image, c.caller(), kafka.OpDescribe, r)
+		}
+		return show(name)
 	}
 }
 

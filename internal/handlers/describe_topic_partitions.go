@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"slices"
+	"strings"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -76,9 +77,13 @@ func (c *call) namesFromCursor(req *message.DescribeTopicPartitionsRequest) []st
 			}
 		}
 	}
-	slices.Sort(names)
+	order := strings.Compare
+	if c.names.HasImports() {
+		order = func(a, b string) int { return strings.Compare(c.localTopic(a), c.localTopic(b)) }
+	}
+	slices.SortFunc(names, order)
 	if req.Cursor != nil {
-		first, _ := slices.BinarySearch(names, req.Cursor.TopicName)
+		first, _ := slices.BinarySearchFunc(names, req.Cursor.TopicName, order)
 		names = names[first:]
 	}
 	return names

@@ -59,7 +59,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	f.endTurns()
 	resp := f.response()
 	if resolved && req.SessionEpoch == fetchsession.InitialEpoch {
-		resp.SessionID = h.fetchSessions.Create(c.owner(), f.results(), f.byID, c.fetchTime)
+		resp.SessionID = h.fetchSessions.Create(c.owner(), c.names.Key(), f.results(), f.byID, c.fetchTime)
 	}
 	return resp, nil
 }
@@ -68,7 +68,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 // taken before the partitions are authorized, so that the next fetch notices a concurrent change.
 func (f *fetchCall) view() fetchsession.View {
 	return fetchsession.View{
-		Rules: f.h.Authorizer.Version(), Caller: f.c.caller(), Namespace: f.c.names.Prefix(),
+		Rules: f.h.Authorizer.Version(), Caller: f.c.caller(), Namespace: f.c.names.Key(),
 		Serving: f.h.Cluster.Serving(), Committed: f.committed,
 	}
 }

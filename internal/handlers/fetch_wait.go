@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
 
@@ -33,6 +34,20 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		}
 		if err := f.addChanged(); err != nil {
 			return err
+		}
+		f.dropRevoked()
+	}
+}
+
+// dropRevoked fails the partitions of the imports that were revoked during the wait.
+func (f *fetchCall) dropRevoked() {
+	if !f.c.names.HasImports() {
+		return
+	}
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		if err := f.c.reauthorizeImport(kafka.OpRead, fp.name); err != nil {
+			fp.log, fp.err = nil, err
 		}
 	}
 }

@@ -100,6 +100,8 @@ type Dependencies struct {
 	Secrets      auth.Secrets
 	// RemoteStore is nil on a single node.
 	RemoteStore RemoteStore
+	// ClusterGroups is nil on a single node.
+	ClusterGroups ClusterGroups
 	// Tokens is nil if delegation tokens are disabled.
 	Tokens *delegation.Tokens
 	// Credentials returns the current content of the credentials file.

@@ -11,7 +11,7 @@ import (
 // listedTopics returns the topics that a listing looks at, sorted by name. The slice must not be
 // modified.
 func (c *call) listedTopics() []*metadata.Topic {
-	return metadata.TopicsWithin(c.image.Topics(), c.names.Prefix())
+	return metadata.TopicsOf(c.image.Topics(), c.names)
 }
 
 // listedCounts returns the number of listedTopics and of their partitions.

@@ -194,7 +194,7 @@ func (c *call) missingTopicError(name string, req *message.MetadataRequest) erro
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
-	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics && !kafka.IsInternalTopic(c.localTopic(name)) {
+	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics && !c.isNeverAutoCreated(name) {
 		if err := c.authorizeCreate(name); err != nil {
 			return err
 		}

@@ -18,6 +18,8 @@ import (
 //  2. isAuthorized denies everything outside, whatever the ACLs say. That filters all listings,
 //     and refuses what needs a permission on the cluster.
 //  3. topics finds no foreign topic, so its ID is unknown.
+//
+// The only exception is an imported topic that its owner has granted; see imports.go.
 
 // namespaceRule says how an API behaves in a namespace.
 type namespaceRule uint8
@@ -103,21 +105,22 @@ func (s *session) namespaceIn(m *metadata.Image) *namespace.Namespace {
 }
 
 // enterNamespace sets c.names. A connection stays in the namespace of its first request, because
-// a request that was sent for another one names the wrong topics.
+// a request that was sent for another one names the wrong topics. It can only gain imports.
 func (c *call) enterNamespace() error {
 	if !c.Established() {
 		return nil
 	}
 	c.names = c.namespaceIn(c.image)
-	if once(&c.hasPrefix) {
-		c.prefix = c.names.Prefix()
+	if once(&c.hasNames) {
+		c.lastNames = c.names
 	}
 	switch {
-	case c.prefix != c.names.Prefix():
+	case !c.names.Extends(c.lastNames):
 		return errNamespaceChanged
 	case c.names != nil && c.route.inNamespace == noRule:
 		return errNoNamespaceRule
 	}
+	c.lastNames = c.names
 	return nil
 }
 
@@ -129,8 +132,14 @@ func (c *call) translate(m codec.Message) codec.Message {
 	return codec.Translated{Message: m, Names: c.names}
 }
 
-// prefixAllowance returns how many bytes the prefix may add to the names of a request.
-func (c *call) prefixAllowance() int { return min(c.size*len(c.names.Prefix()), 8<<20) }
+// prefixAllowance returns how many bytes translation may add to the names of a request.
+func (c *call) prefixAllowance() int {
+	perName := len(c.names.Prefix())
+	if c.names.HasImports() {
+		perName = kafka.MaxTopicName
+	}
+	return min(c.size*perName, 8<<20)
+}
 
 // checkName returns the error for a name that a member cannot use.
 func (c *call) checkName(r kafka.Resource) error {
@@ -156,6 +165,10 @@ func (c *call) embeddedNames(protocolType string) *namespace.Namespace {
 	if protocolType != namespace.ConsumerProtocol {
 		return nil
 	}
+	if c.names.HasImports() {
+		// Nothing else authorizes these names, and a consumer group would assign a topic that exists.
+		return c.names.Embedding(c.mayDescribeTopic)
+	}
 	return c.names
 }
 
@@ -174,13 +187,13 @@ func (c *call) mayList(r kafka.Resource) bool {
 
 // topicView finds the topics that a client can name.
 type topicView struct {
-	all   offsetstopic.View
-	names *namespace.Namespace
+	all offsetstopic.View
+	c   *call
 }
 
-// topics returns the topics that a request can name: those of the client's namespace, or else the
-// stored ones and __consumer_offsets.
-func (c *call) topics() topicView { return topicView{c.h.Groups.Topics(c.image), c.names} }
+// topics returns the topics that a request can name: those of the client's namespace with its
+// granted imports, or else the stored ones and __consumer_offsets.
+func (c *call) topics() topicView { return topicView{c.h.Groups.Topics(c.image), c} }
 
 // Topic returns the topic with a name.
 func (v topicView) Topic(name string) (*metadata.Topic, bool) { return v.inside(v.all.Topic(name)) }
@@ -191,7 +204,10 @@ func (v topicView) TopicByID(id kafka.TopicID) (*metadata.Topic, bool) {
 }
 
 func (v topicView) inside(t *metadata.Topic, exists bool) (*metadata.Topic, bool) {
-	if !exists || !v.names.Contains(kafka.TopicResource(t.Name)) {
+	if !exists {
+		return nil, false
+	}
+	if r := kafka.TopicResource(t.Name); !v.c.names.Contains(r) && !v.c.seesImport(r) {
 		return nil, false
 	}
 	return t, true

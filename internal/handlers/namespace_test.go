@@ -264,10 +264,14 @@ func TestStreamsGroupInANamespace(t *testing.T) {
 // The records stay a range of the log, which the server can pass to sendfile.
 func TestFetchInANamespaceCopiesNoRecords(t *testing.T) {
 	r := withNamespaces(t)
-	member := r.sessionOf("shop.app")
+	wantFetchWithoutCopy(t, r.sessionOf("shop.app"), r.sessionOf("shop.app"), "orders")
+	runImport(t, func(t *testing.T, r importFixture) { wantFetchWithoutCopy(t, r.sessionOf("bank"), r.reader(), "t") })
+}
+
+func wantFetchWithoutCopy(t *testing.T, owner, member *peer, topic string) {
 	const size = 100 << 10
-	member.produce(9, "orders", kafka.TopicID{}, batch(strings.Repeat("v", size)))
-	req := fetchFrom("orders", kafka.TopicID{}, 0, 0)
+	owner.produce(9, "orders", kafka.TopicID{}, batch(strings.Repeat("v", size)))
+	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
 	response, err := member.session.Serve(t.Context(), &server.Request{Frame: member.frame(kafka.KeyFetch, 12, req), Received: time.Now()})
 	if err != nil {
 		t.Fatal(err)

@@ -60,6 +60,9 @@ func newTwinRun(t *testing.T, seed uint64) *twinRun {
 	}
 	red := team("red", "red0")
 	red.Configs["prefix"], red.Configs["namespace"] = twinPrefix, "true"
+	if seed%2 == 1 { // imports without a grant change nothing for other names
+		red.Configs["imports"] = "import-1=blue.a,import-2=ops.a,import-3=absent"
+	}
 	run.shared.commit(red)
 	for _, name := range []string{"blue.a", "ops.a", "admin", "red", hidden} {
 		run.shared.populateOutside(name)

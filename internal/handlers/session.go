@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/namespace"
 )
 
 // session is the state of one connection. The server calls its methods sequentially,
@@ -44,8 +45,8 @@ type session struct {
 	members   []membership // least recently active first
 	deferred  atomic.Int64 // nanoseconds to charge with the next request
 
-	prefix    string // of the namespace of the first request; see enterNamespace
-	hasPrefix bool
+	lastNames *namespace.Namespace // of the last request; see enterNamespace
+	hasNames  bool
 
 	sawCluster bool // a request has asked for brokers or leaders
 	rejected   rejectedBatches

@@ -26,6 +26,7 @@ func (f *shareFetchCall) await() error {
 		found, more := f.scan()
 		if found < minBytes && !more && f.miss != storage.MissSkip && !f.expired() {
 			f.park(minBytes-found, topicThrottle)
+			f.dropRevoked()
 			continue
 		}
 		if done, err := f.acquire(found); done || err != nil || f.miss == storage.MissSkip || f.expired() {
@@ -36,6 +37,17 @@ func (f *shareFetchCall) await() error {
 		f.c.refundGrant()
 	}
 	return context.Cause(f.c.ctx)
+}
+
+// dropRevoked fails the partitions of the imports that were revoked during the wait.
+func (f *shareFetchCall) dropRevoked() {
+	for i := range f.partitions {
+		p := &f.partitions[i]
+		if err := f.c.reauthorizeImport(kafka.OpRead, p.name); err != nil {
+			p.Err = err
+			f.endWait()
+		}
+	}
 }
 
 func (f *shareFetchCall) expired() bool { return !f.c.fetchTime.Before(f.deadline) }

@@ -31,6 +31,9 @@ func (c *call) shareHeartbeat(req *message.ShareGroupHeartbeatRequest) (result e
 	if err := c.admitShareGroup(kafka.OpRead, req.GroupID); err != nil {
 		return result, err
 	}
+	if err := c.reauthorizeSubscription(req.GroupID, req.MemberID, req.MemberEpoch, req.SubscribedTopicNames != nil); err != nil {
+		return result, err
+	}
 	if err := c.authorizeDescribeAll(req.SubscribedTopicNames); err != nil {
 		return result, err
 	}

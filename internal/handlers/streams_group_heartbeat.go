@@ -53,6 +53,9 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 	if err := c.admitStreamsGroup(kafka.OpRead, req.GroupID); err != nil {
 		return result, err
 	}
+	if err := c.reauthorizeSubscription(req.GroupID, req.MemberID, req.MemberEpoch, req.Topology != nil); err != nil {
+		return result, err
+	}
 	h := &streams.Heartbeat{
 		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
 			ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs},

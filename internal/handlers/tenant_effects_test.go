@@ -50,6 +50,7 @@ type observation struct {
 	rights  map[[3]string]bool   // by user, operation and full name
 	written map[[2]string]string // where a record went, by user and the name that it sent
 	topics  map[string]string    // as planRun.creators
+	imports map[[2]string]bool   // by user and full name
 	pools   map[string]string    // by "user NAME" and "topic NAME"
 }
 
@@ -68,10 +69,14 @@ func TestPlanMatchesWhatRequestsShow(t *testing.T) {
 					t.Fatalf("%s (-happened +announced):\n%s\nlogins: %v\nplan: %q", change, diff, r.logins, plan.Effects)
 				}
 				before = after
+				if r.rand.IntN(4) == 0 {
+					r.changeGrants()
+					before = r.observe()
+				}
 			}
 		})
 	}
-	for _, want := range strings.Fields("gain loss redirect stop limit cleanup restricted protected") {
+	for _, want := range strings.Fields("gain loss redirect stop limit cleanup restricted protected import-gain import-loss") {
 		if !covered[want] && !t.Failed() {
 			t.Errorf("no seed covers %s", want)
 		}
@@ -110,6 +115,7 @@ func (r *planRun) start(t *testing.T, allowEveryone bool) {
 			r.commit(metadata.NewACLCreated(a))
 		}
 	}
+	r.changeGrants()
 	for i := range 2 {
 		pool := policy.Pool{Name: fmt.Sprint("pool", i), Limits: tenant.DefaultLimits()}
 		pool.Users = []policy.Pattern{choose[policy.Pattern](r.rand, "a*", "kim", "b.x", "*")}
@@ -174,6 +180,24 @@ func (r *planRun) randomACL() kafka.ACL {
 	return a
 }
 
+// changeGrants adds or revokes rules that an import can use.
+func (r *planRun) changeGrants() {
+	for range 6 {
+		a := r.randomACL()
+		a.Principal = "User:" + choose(r.rand, "a", "b", "a.x")
+		a.Operation, a.Permission = kafka.OpRead, kafka.PermissionAllow
+		r.toggleACL(a)
+	}
+}
+
+func (r *fixture) toggleACL(a kafka.ACL) {
+	if r.Metadata.Image().HasACL(a) {
+		r.commit(metadata.NewACLDeleted(a))
+	} else {
+		r.commit(metadata.NewACLCreated(a))
+	}
+}
+
 // restoreTopics undoes deletions and automatic creations.
 func (r *planRun) restoreTopics() {
 	for _, t := range r.Metadata.Image().Topics() {
@@ -197,6 +221,7 @@ func (r *planRun) randomKeys(name string) (pairs []string, deletes bool) {
 		{"users", "#,#.*", "#,#.*,kim", "#,lee", "#,#.x,ANONYMOUS"}, {"admins", "", "#"}, {"prefix", "#.", "#.", "c.", ""},
 		{"access", "", "", "acl"}, {"namespace", "", "true"}, {"restricted", "", "#.x", "#*"}, {"protected", "", "", "t", "*"},
 		{"self_service", "", "true"}, {"max_partitions", "1000"},
+		{"imports", "", "", "w=t,x=u", "w=u,c.t", "w=b.t,b.u,x=t", "w=a.t,v=a.v,x=u"},
 	} {
 		key := stored.ConfigName(name, values[0]) + "="
 		if deletes {
@@ -280,7 +305,7 @@ func (r *planRun) clean(t *stored.Tenant, cleanup tenantplan.Cleanup) {
 
 // observe has each user read, write, trim and delete under each name.
 func (r *planRun) observe() observation {
-	o := observation{map[[3]string]bool{}, map[[2]string]string{}, maps.Clone(r.creators), map[string]string{}}
+	o := observation{map[[3]string]bool{}, map[[2]string]string{}, maps.Clone(r.creators), map[[2]string]bool{}, map[string]string{}}
 	tenants := r.Metadata.Image().Tenants()
 	for _, t := range tenants.All() {
 		for key := range t.Configs {
@@ -294,7 +319,7 @@ func (r *planRun) observe() observation {
 	for user := range r.logins {
 		o.pools["user "+user] = r.Tenants.TenantOf("", tenant.Owner{User: user}).Pool
 		p := r.login(user)
-		for _, name := range append([]string{"v"}, planTopics...) {
+		for _, name := range append([]string{"v", "w", "x"}, planTopics...) {
 			r.try(o, p, name)
 			r.restoreTopics()
 		}
@@ -305,7 +330,12 @@ func (r *planRun) observe() observation {
 func (r *planRun) try(o observation, p *peer, name string) {
 	user := p.principal()
 	p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}, AllowAutoTopicCreation: true})
-	full := p.session.(*session).prefix + name
+	names := p.session.(*session).lastNames
+	full := names.Prefix() + name
+	if imported := names.ImportAs(name); imported != "" {
+		full = imported
+		o.imports[[2]string{user, full}] = true
+	}
 	note := func(op string, code kafka.Code) {
 		if code == kafka.NoError && r.creators[full] != "" {
 			o.rights[[3]string{user, op, full}] = true
@@ -326,12 +356,16 @@ func (r *planRun) try(o observation, p *peer, name string) {
 	note("delete", deleted.Responses[0].ErrorCode)
 }
 
-// happened compares two observations, for the users and topics that remain.
+// happened compares two observations, for the users and topics that remain, and for imports.
 func (r *planRun) happened(before, after observation) facts {
 	f := facts{}
 	for kind, pair := range map[string][2]observation{"loss": {before, after}, "gain": {after, before}} {
 		for right := range pair[0].rights {
-			if user, topic := right[0], right[2]; !pair[1].rights[right] && r.logins[user] != "" && after.topics[topic] != "" {
+			user, topic := right[0], right[2]
+			isImport := pair[0].imports[[2]string{user, topic}]
+			isListed := after.topics[topic] != "" || isImport
+			if !pair[1].rights[right] && r.logins[user] != "" && isListed {
+				r.covered["import-"+kind] = r.covered["import-"+kind] || isImport
 				f.add(kind, user, right[1], topic)
 			}
 		}

@@ -38,6 +38,9 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	if err := obstacleIn(plan.Effects); err != nil {
 		return err
 	}
+	if err := h.checkUnsubscribed(ctx, edit); err != nil {
+		return asObstacle(err)
+	}
 	_, err = h.Metadata.Update(ctx, func(d *metadata.Draft) error {
 		_, changes, err := h.planFileTenants(&d.Image, updates)
 		if err != nil {

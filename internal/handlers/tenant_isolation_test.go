@@ -39,6 +39,7 @@ type isolationRun struct {
 	rand       *rand.Rand
 	fs         vfs.FS
 	generation int
+	imports    []string        // the items that red may try
 	changed    map[string]bool // the kinds of its own state that red has changed
 }
 
@@ -182,7 +183,7 @@ func (r *isolationRun) state(red *stored.Tenant) (inside, outside map[string]str
 	add(false, "brokers", "", []any{m.BrokerOverrides(""), m.BrokerOverrides("1"), m.Tenants().Total()})
 	for _, t := range m.Tenants().All() {
 		for key, value := range t.Configs {
-			isTeamKey := key == stored.KeyRestricted || key == stored.KeyProtected
+			isTeamKey := key == stored.KeyRestricted || key == stored.KeyProtected || key == stored.KeyImports
 			add(t.Name == red.Name && red.SelfService && isTeamKey, key, t.Name, value)
 		}
 	}
@@ -319,7 +320,7 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message) {
 	kind, name := int8(configBroker), choose(r.rand, "", "", "1")
 	key := stored.ConfigName(choose(r.rand, "red", "green", "new"), choose(r.rand, "users", "admins", "prefix", "produce", "status",
-		"restricted", "protected", "self_service", stored.KeyDeclared))
+		"restricted", "protected", "imports", "self_service", stored.KeyDeclared))
 	value := choose(r.rand, r.name(), "1MiB", "true")
 	switch r.rand.IntN(6) {
 	case 0:
@@ -345,6 +346,9 @@ func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message
 // randomTeamKeyRequest changes or plans a key of self_service, often together with another config.
 func (r *isolationRun) randomTeamKeyRequest() (kafka.APIKey, int16, codec.Message) {
 	own := choose(r.rand, "@red.restricted", "@red.protected") + choose(r.rand, "=", "+=", "-=") + r.name()
+	if r.imports != nil && r.rand.IntN(2) == 0 {
+		own = "@red.imports" + choose(r.rand, "=", "+=", "-=") + choose(r.rand, r.imports...)
+	}
 	other := choose(r.rand, "", "", "", "-@green.protected", "@green.restricted=x", "@red.self_service=true", "@red.users+=blue",
 		"@red.prefix=h", "-message.max.bytes")
 	if r.rand.IntN(3) == 0 {

@@ -30,7 +30,7 @@ func team(name, base string) metadata.TenantSet {
 }
 
 // newTenantFixture returns a fixture with ACLs, delegation tokens and the kafka quota model.
-func newTenantFixture(t *testing.T, opts ...func(*setup)) *fixture {
+func newTenantFixture(t testing.TB, opts ...func(*setup)) *fixture {
 	r := newFixture(t, append([]func(*setup){withACLs, withKafkaModel}, opts...)...)
 	o := delegation.DefaultOptions()
 	o.SecretKey = "key of the test"

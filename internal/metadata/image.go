@@ -1,12 +1,14 @@
 package metadata
 
 import (
+	"slices"
 	"sort"
 	"strings"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 	"kaasd/internal/sorted"
+	"kaasd/internal/tenant/namespace"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -33,7 +35,7 @@ type Image struct {
 	groups        cowMap[string, configuredGroup]
 	tenants       *stored.Set
 	groupDefaults *GroupConfig                 // for groups without overrides
-	topicsVersion int                          // incremented by each topic change
+	topicsVersion int                          // incremented by each change of a topic or an import
 	aclsVersion   int                          // incremented by each ACL change
 	scramVersion  int                          // incremented by each SCRAM change
 	usage         [numEntryKinds]int           // bytes charged to each memory budget
@@ -101,7 +103,26 @@ func TopicsWithin(topics []*Topic, prefix string) []*Topic {
 	return topics[:n:n]
 }
 
-// TopicsVersion is positive and rises whenever a topic or an ACL changes. It is not
+// TopicsOf is TopicsWithin for the prefix of a namespace, with the topics that it imports.
+func TopicsOf(topics []*Topic, names *namespace.Namespace) []*Topic {
+	own := TopicsWithin(topics, names.Prefix())
+	if !names.HasImports() {
+		return own
+	}
+	var before, after []*Topic
+	for _, name := range names.Imported() {
+		switch found := TopicsWithin(topics, name); {
+		case len(found) == 0 || found[0].Name != name:
+		case name < names.Prefix():
+			before = append(before, found[0])
+		default:
+			after = append(after, found[0])
+		}
+	}
+	return slices.Concat(before, own, after)
+}
+
+// TopicsVersion is positive and rises whenever a topic, an import or an ACL changes. It is not
 // comparable across restarts.
 func (m *Image) TopicsVersion() int { return 1 + m.topicsVersion + m.aclsVersion }
 
@@ -164,6 +185,9 @@ func (m *Image) CheckNewTopic(name string) error {
 	}
 	if _, ok := m.Topic(name); ok {
 		return kafka.Errorf(kafka.TopicAlreadyExists, "topic %q already exists", name)
+	}
+	if m.tenants.OfName(name).ImportInPlaceOf(name) != "" {
+		return kafka.Errorf(kafka.InvalidTopic, "topic name %q is taken by an import of its tenant (choose another one)", name)
 	}
 	if other, ok := m.CollidingTopic(name); ok {
 		return kafka.Errorf(kafka.InvalidTopic, "topic name %q differs from the existing topic %q only in '.' and '_'", name, other.Name)

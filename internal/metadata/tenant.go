@@ -29,6 +29,9 @@ func (c TenantSet) apply(d *Draft) error {
 	if err != nil {
 		return err
 	}
+	if len(d.tenants.Get(c.Name).Namespace().ChangedImports(t.Namespace())) > 0 {
+		d.topicsVersion++ // the members' patterns match other topics
+	}
 	d.tenants = d.tenants.With(c.Name, t)
 	return nil
 }
@@ -83,6 +86,9 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 		if err := m.checkPrefixKept(c); err != nil {
 			return nil, err
 		}
+		if err := m.checkImportNames(c.Next); err != nil {
+			return nil, err
+		}
 		if c.Old != nil && stored.ChangedAccess(c.Old, c.Next) == stored.KeyUsers {
 			usersMayLeave = true
 		}
@@ -102,6 +108,18 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 		changes = append(changes, BrokerTotalSet{Configs: e.Next.Total().Configs})
 	}
 	return changes, nil
+}
+
+// checkImportNames rejects an import that would hide a topic of t, which may be nil.
+func (m *Image) checkImportNames(t *stored.Tenant) error {
+	for _, full := range t.Namespace().Imported() {
+		local := t.Names.Local(kafka.TopicResource(full))
+		if _, exists := m.Topic(t.Prefix + local); exists {
+			return stored.Invalid(stored.ConfigName(t.Name, stored.KeyImports),
+				"the tenant has its own topic %s (choose another local name, as in OTHER=%s, or delete that topic)", local, full)
+		}
+	}
+	return nil
 }
 
 // checkProtectedKept rejects a change that would end the protection of a topic as a side effect.

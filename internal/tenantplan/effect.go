@@ -17,6 +17,8 @@ type Kind string
 // The kinds of effect.
 const (
 	Redirect   Kind = "redirect"   // for Users, the local Names have the prefix To instead of From
+	Reimport   Kind = "import"     // for Users, the one local name in Names means the topic To instead of From
+	Importable Kind = "importable" // the admins of Tenant can use the ACLs in Names for imports
 	Takeover   Kind = "takeover"   // Names come to belong to Tenant
 	Gain       Kind = "gain"       // Users gain Operations on Names
 	Keep       Kind = "keep"       // Users leave Tenant, and keep Operations on its Names, or the ACLs in Names
@@ -28,11 +30,12 @@ const (
 )
 
 // kinds is the order in which to show them.
-var kinds = []Kind{Redirect, Takeover, Gain, Keep, LimitEnd, Loss, Release, Charge, Incomplete}
+var kinds = []Kind{Redirect, Reimport, Takeover, Gain, Importable, Keep, LimitEnd, Loss, Release, Charge, Incomplete}
 
 // What the Names of an Effect name.
 const (
 	OfTopic           = "topic"
+	OfImport          = "import" // its local name
 	OfGroup           = "group"
 	OfTransactionalID = "transactional-id"
 	OfCluster         = "cluster"
@@ -102,6 +105,14 @@ func (e Effect) sentence(would string) string {
 	switch e.Kind {
 	case Redirect:
 		return e.describeRedirect(users, would)
+	case Reimport:
+		text := fmt.Sprintf("for %s, the name of %s %s change its meaning", users, e.Names.describe(OfTopic), would)
+		if e.To != "" {
+			text += fmt.Sprintf(": %s instead of %s", printable(e.To), printable(e.From))
+		}
+		return text + " (restart its consumers, because their positions do not apply to the other topic)"
+	case Importable:
+		return fmt.Sprintf("the admins of tenant %s %s be able to import the topics of %s", e.Tenant, would, names)
 	case Takeover:
 		return fmt.Sprintf("tenant %s %s take over %s", e.Tenant, would, names)
 	case Gain:

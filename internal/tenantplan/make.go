@@ -77,6 +77,7 @@ func (p *planner) plan() (plan Plan) {
 	p.compareOwners()
 	p.compareRights(users)
 	p.compareLimits(users)
+	p.findImportable()
 	for _, e := range p.effects {
 		if e.Operations != "" && e.Users.IsZero() {
 			continue // it holds only for some hosts or logins

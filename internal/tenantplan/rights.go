@@ -33,6 +33,7 @@ func (p *planner) compareRights(users []*user) {
 			others = append(others, u)
 		case p.budget >= 0:
 			p.compareMembership(u)
+			p.compareImports(u, old, next)
 			c.compareUser(u)
 		case len(u.connections) > 0 && !stored.SameView(old, next):
 			c.compareUser(u) // a diverted producer must stop the command
@@ -86,11 +87,18 @@ func (p *planner) compareViews(before, after view, t resourceType) (effects []*E
 	}
 	for _, name := range names {
 		old := before.rights(t, name)
-		local := before.names.Local(kafka.Resource{Type: t.id, Name: name})
+		resource := kafka.Resource{Type: t.id, Name: name}
+		local, wasImport := before.names.Local(resource), before.names.Imports(resource)
 		if old != 0 && t.id != kafka.ResourceCluster && before.names.Prefix() != after.names.Prefix() {
-			add(Redirect, old&p.usable(after, t, after.names.Inward(t.kind, local)), local)
+			target := kafka.Resource{Type: t.id, Name: after.names.Inward(t.kind, local)}
+			if !wasImport && !after.names.Imports(target) { // compareImports has the others
+				add(Redirect, old&p.usable(after, t, target.Name), local)
+			}
 		}
 		if t.id != kafka.ResourceCluster && p.RemovesData(name) {
+			if wasImport {
+				add(Loss, old, name) // the deletion of one tenant breaks another
+			}
 			continue
 		}
 		next := after.rights(t, name)
@@ -125,6 +133,9 @@ func (p *planner) usable(v view, t resourceType, name string) rights {
 	}
 	if _, exists := p.Image.Topic(name); exists && !p.RemovesData(name) {
 		return r
+	}
+	if v.tenants.OfName(name).ImportInPlaceOf(name) != "" {
+		return 0
 	}
 	mayCreate := v.allows(kafka.OpCreate, kafka.Cluster) || v.allows(kafka.OpCreate, kafka.TopicResource(name))
 	mayAsk := v.allows(kafka.OpDescribe, kafka.TopicResource(name))

@@ -119,6 +119,9 @@ func (v view) allows(op kafka.Operation, r kafka.Resource) bool {
 	} else if op == kafka.OpDelete && r.Type == kafka.ResourceTopic && v.tenants.OfName(r.Name).Protects(r.Name) {
 		return false
 	}
+	if v.names.Imports(r) {
+		return v.authorizer != nil && v.authorizer.AuthorizeImport(v.caller, op, r)
+	}
 	return v.names.Contains(r) && (v.authorizer == nil || v.authorizer.Authorize(v.caller, op, r))
 }
 
@@ -137,7 +140,7 @@ func (v view) reach(t kafka.ResourceType) []string {
 	case v.authorizer == nil:
 		return []string{""}
 	case v.names != nil:
-		return []string{v.names.Prefix()}
+		return append(v.names.Imported(), v.names.Prefix())
 	}
 	return v.authorizer.Reach(v.caller.Principal, t)
 }

@@ -65,7 +65,9 @@ func TestGuides(t *testing.T) {
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
 			`delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
-		{"tenants#Give a team its own Kafka", shared, []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
+		{"tenants#Give a team its own Kafka", shared, []string{
+			`(?ms)(^click$.*){3}`, `ads\.events`, `web\.events`, `imported by tenant ads`,
+		}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*(512 ?MiB|536870912)`}},
 		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
 			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,

@@ -31,6 +31,7 @@ func TestOnlyANewKeyRaisesTheFormatAgain(t *testing.T) {
 	p := dial(t, b.Plain)
 	noErrors(t, p.alterTenants("a.users=a;a.prefix=a.;a.protected=[];a.self_service", false), p.alterTenants("a.protected=t", true))
 	expectRejected(t, p.alterTenants("a.protected=a.t", false), "prefix")
+	noErrors(t, p.alterTenants("a.self_service=false;a.imports=[]", false))
 	expectEqual(t, "format of a plain tenant", format(), "3")
 	noErrors(t, p.alterTenants("a.protected=t", false))
 	expectEqual(t, "format with a new key", format(), "4")

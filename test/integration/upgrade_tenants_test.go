@@ -30,7 +30,8 @@ func TestReleasedTenants(t *testing.T) {
 
 // TestReleasedTeamKeys opens data format 4 and version 3 of a cluster.
 func TestReleasedTeamKeys(t *testing.T) {
-	const keys = "shop.restricted=shop.reader,shop.ro-*;shop.protected=orders,audit-*;shop.self_service=true"
+	const keys = "shop.restricted=shop.reader,shop.ro-*;shop.protected=orders,audit-*;shop.self_service=true;" +
+		"shop.imports=clicks=web.events,rates"
 	tenantFixtures{name: "team-keys", since: "0.5.0", clusterVersion: 3, newKeys: keys}.check(t)
 }
 
@@ -131,7 +132,7 @@ func TestReleasedDeclaredTenants(t *testing.T) {
 }
 
 func recordDeclaredTenants(p *program) {
-	const text = "version: 2\ntenants:\n  - {name: shop, namespace: true, produce: 20MiB, protected: []}\n"
+	const text = "version: 2\ntenants:\n  - {name: shop, namespace: true, produce: 20MiB, protected: [], imports: [clicks=web.events]}\n"
 	t, dir, settings := p.t, p.t.TempDir(), fixtureSettings()
 	settings["tenants.file"] = filepath.Join(dir, "tenants.yaml")
 	settings["data.dir"] = filepath.Join(dir, "data")

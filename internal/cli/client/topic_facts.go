@@ -3,12 +3,14 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenantplan"
 )
 
 // Owner is the holder of the limits that a topic's records count against.
@@ -28,6 +30,25 @@ func (c *Cluster) TopicOwner(ctx context.Context, topic string) (*Owner, error) 
 	}
 	kind, name, _ := strings.Cut(*value, ":")
 	return &Owner{kind, name}, nil
+}
+
+// TopicUse is what speaks against deleting a topic.
+type TopicUse struct {
+	Importers []string // tenants
+	Protected bool
+}
+
+// TopicUse returns as much as the client may see, which is nothing on other brokers.
+func (c *Cluster) TopicUse(ctx context.Context, topic string) (TopicUse, error) {
+	configs, err := c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+		ConfigNames: []string{stored.ImportersConfig, stored.ProtectedConfig},
+	})
+	var importers tenantplan.List
+	if text := configs[stored.ImportersConfig]; text != nil {
+		err = json.Unmarshal([]byte(*text), &importers)
+	}
+	return TopicUse{Importers: importers.Names, Protected: configs[stored.ProtectedConfig] != nil}, err
 }
 
 // Sizes returns the bytes that the leader of each partition stores, by index. With an error, it

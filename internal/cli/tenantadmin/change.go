@@ -156,7 +156,7 @@ func validate(ctx context.Context, c *client.Cluster, changes []Change) error {
 	if len(configs) == 0 {
 		return nil
 	}
-	err := c.AlterClusterConfigs(ctx, configs, true)
+	err := retry(ctx, func() error { return c.AlterClusterConfigs(ctx, configs, true) })
 	// During an upgrade, this request can reach an earlier release although Load did not.
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "unknown broker property") {
 		return errNotKaasd(c)

@@ -74,6 +74,10 @@ func (c *Copy) selectTopics(ctx context.Context, tenants []*stored.Tenant) ([]st
 		}
 	}
 	if len(c.Names) == 0 {
+		if live, isLive := c.Source.(Live); isLive {
+			names := live.namespace(ctx).Namespace()
+			all = slices.DeleteFunc(all, func(name string) bool { return names.ImportAs(name) != "" })
+		}
 		if len(all) == 0 {
 			return nil, errors.New("the source shows no topics to copy")
 		}

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/namespace"
 )
 
 // Type is the group type that ListGroups reports, and the protocol type of classic
@@ -38,8 +39,8 @@ type Heartbeat struct {
 	epoch.Heartbeat
 	Names           []string
 	Regex, Assignor *string
-	RegexAfter      string // Regex applies to the rest of the names that begin with this
-	Match           *Match // the result for StaleRegex, if that returned one
+	Namespace       *namespace.Namespace // Regex applies to its local names
+	Match           *Match               // the result for StaleRegex, if that returned one
 }
 
 // Check validates the fields that do not depend on a group.

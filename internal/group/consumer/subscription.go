@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"kaasd/internal/codec"
@@ -12,6 +11,7 @@ import (
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/namespace"
 )
 
 // matchLifetime limits the age of a regular expression's matches. Permissions can
@@ -126,18 +126,18 @@ type Match struct {
 	topics  []string
 }
 
-// MatchTopics finds the visible topics whose name is prefix followed by a whole match of an RE2
+// MatchTopics finds the visible topics whose local name is a whole match of an RE2
 // expression. It needs no group, so that it can run outside the group's lock.
-func MatchTopics(regex, prefix string, topics epoch.Topics, visible func(topic string) bool) (*Match, error) {
+func MatchTopics(regex string, names *namespace.Namespace, topics epoch.Topics, visible func(topic string) bool) (*Match, error) {
 	re, err := regexp.Compile(regex)
 	if err != nil {
 		return nil, kafka.Errorf(kafka.InvalidRegularExpression, "invalid subscription: %w", err)
 	}
 	re.Longest()
 	m := &Match{regex: regex, version: topics.TopicsVersion()}
-	for _, t := range metadata.TopicsWithin(topics.Topics(), prefix) {
-		rest := strings.TrimPrefix(t.Name, prefix)
-		if re.FindString(rest) == rest && visible(t.Name) {
+	for _, t := range metadata.TopicsOf(topics.Topics(), names) {
+		local := names.Local(kafka.TopicResource(t.Name))
+		if local != "" && re.FindString(local) == local && visible(t.Name) {
 			m.topics = append(m.topics, t.Name)
 		}
 	}

@@ -113,6 +113,9 @@ func (g *Group) AdmitCommit(now time.Time, c epoch.Commit) error {
 // Subscriptions returns a function that reports whether members read a topic.
 func (g *Group) Subscriptions() func(topic string) bool { return g.reads }
 
+// Topics returns the names in the topology. The slice must not be modified.
+func (g *Group) Topics() []string { return g.topology.Topics }
+
 // OffsetExpiry returns which topics' offsets can expire, and when the last member left.
 func (g *Group) OffsetExpiry() (canExpire func(topic string) bool, since time.Time) {
 	_, since = g.Group.OffsetExpiry()

@@ -103,6 +103,10 @@ func (c *Cache) Begin(user string, req *message.FetchRequest, byID bool, view Vi
 	if err != nil {
 		return Fetch{}, nil, err
 	}
+	if s.namespace != view.Namespace { // the client's names mean other topics than those of the session
+		c.remove(s)
+		return Fetch{}, nil, errNotFound(s.id)
+	}
 	f, positions, size := s.begin(requested, req.ForgottenTopicsData, view)
 	switch {
 	case f == Fetch{}: // closed by a concurrent request
@@ -160,11 +164,11 @@ func nextEpoch(epoch int32) int32 {
 
 // Create starts a session from the results of a full fetch and returns its ID.
 // It returns 0 if the client's tenant may not have it, and the client keeps sending full fetches.
-func (c *Cache) Create(client tenant.Owner, positions []Position, byID bool, now time.Time) int32 {
+func (c *Cache) Create(client tenant.Owner, namespace string, positions []Position, byID bool, now time.Time) int32 {
 	if len(positions) == 0 {
 		return 0
 	}
-	s := &session{user: client.User, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
+	s := &session{user: client.User, namespace: namespace, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
 	s.overhead = sessionBytes + len(client.User) + len(client.ClientID)
 	if !c.admit(s, len(positions), now) {
 		s.holding.Close()

@@ -28,14 +28,14 @@ func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
 	c, now := NewCache(nil, maxSessions*smallSession), time.Unix(1000, 0)
 	one := []Position{{Key: Key{Topic: "t"}}}
 	for i := range maxSessions {
-		if c.Create(tenant.Owner{}, one, false, now) == 0 {
+		if c.Create(tenant.Owner{}, "", one, false, now) == 0 {
 			t.Fatalf("session %d was not created", i)
 		}
 	}
-	if c.Create(tenant.Owner{}, one, false, now.Add(evictionAge-1)) != 0 {
+	if c.Create(tenant.Owner{}, "", one, false, now.Add(evictionAge-1)) != 0 {
 		t.Error("an active session was evicted")
 	}
-	if c.Create(tenant.Owner{}, one, false, now.Add(evictionAge)) == 0 {
+	if c.Create(tenant.Owner{}, "", one, false, now.Add(evictionAge)) == 0 {
 		t.Error("no idle session was evicted")
 	}
 	if sessions, partitions := c.Size(); sessions != maxSessions || partitions != maxSessions {
@@ -46,11 +46,11 @@ func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
 func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 	c, now := NewCache(nil, sessionBytes+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
 	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
-	id := c.Create(tenant.Owner{}, two, false, now)
+	id := c.Create(tenant.Owner{}, "", two, false, now)
 	if id == 0 {
 		t.Fatal("a session within the budget was not created")
 	}
-	if c.Create(tenant.Owner{}, two[:1], false, now) != 0 {
+	if c.Create(tenant.Owner{}, "", two[:1], false, now) != 0 {
 		t.Error("a session beyond the budget was created")
 	}
 	grow := &message.FetchRequest{SessionID: id, SessionEpoch: 1, Topics: []message.FetchTopic{{Topic: "c", Partitions: make([]message.FetchPartition, 1)}}}
@@ -65,9 +65,9 @@ func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 func TestIdleSessionsAreEvictedForMemory(t *testing.T) {
 	c, now := NewCache(nil, 2*smallSession), time.Unix(1000, 0)
 	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
-	c.Create(tenant.Owner{}, two[:1], false, now)
-	c.Create(tenant.Owner{}, two[1:], false, now)
-	if c.Create(tenant.Owner{}, two, false, now.Add(evictionAge)) == 0 {
+	c.Create(tenant.Owner{}, "", two[:1], false, now)
+	c.Create(tenant.Owner{}, "", two[1:], false, now)
+	if c.Create(tenant.Owner{}, "", two, false, now.Add(evictionAge)) == 0 {
 		t.Error("no idle session was evicted")
 	}
 }
@@ -82,12 +82,12 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, now := NewCache(nil, int64(tt.sessions*(smallSession+len("alice")))), time.Unix(1000, 0)
 			fill := func(owner tenant.Owner) (n int) {
-				for c.Create(owner, one, false, now) != 0 {
+				for c.Create(owner, "", one, false, now) != 0 {
 					n++
 				}
 				return n
 			}
-			first := c.Create(bob, one, false, now)
+			first := c.Create(bob, "", one, false, now)
 			if got := fill(alice); got != tt.ofAlice {
 				t.Errorf("alice got %d sessions, want %d", got, tt.ofAlice)
 			}
@@ -104,10 +104,10 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 func TestRejectedSessionHoldsNothing(t *testing.T) {
 	c, now := NewCache(nil, sessionBytes+int64(len("bob"))+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
 	three := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}, {Key: Key{Topic: "c"}}}
-	if c.Create(tenant.Owner{User: "alice"}, three, false, now) != 0 {
+	if c.Create(tenant.Owner{User: "alice"}, "", three, false, now) != 0 {
 		t.Fatal("alice got a session above the budget")
 	}
-	if c.Create(tenant.Owner{User: "bob"}, three[:2], false, now) == 0 {
+	if c.Create(tenant.Owner{User: "bob"}, "", three[:2], false, now) == 0 {
 		t.Error("bob, who is alone, does not get the whole budget")
 	}
 }
@@ -115,7 +115,7 @@ func TestRejectedSessionHoldsNothing(t *testing.T) {
 func TestFetchWithoutSessionIsNoRejection(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	c := NewCache(tenant.New(zap.New(core)), 1)
-	if id := c.Create(tenant.Owner{User: "alice"}, make([]Position, 1), false, time.Now()); id != 0 || logs.Len() > 0 {
+	if id := c.Create(tenant.Owner{User: "alice"}, "", make([]Position, 1), false, time.Now()); id != 0 || logs.Len() > 0 {
 		t.Errorf("got session %d and the log %v, want neither", id, logs.All())
 	}
 }
@@ -126,7 +126,7 @@ func TestAbandonedSessionsEnd(t *testing.T) {
 		go c.Run(t.Context())
 		ids := map[string]int32{}
 		for _, user := range []string{"active", "paused", "gone"} {
-			ids[user] = c.Create(tenant.Owner{User: user}, make([]Position, 1), false, time.Now())
+			ids[user] = c.Create(tenant.Owner{User: user}, "", make([]Position, 1), false, time.Now())
 		}
 		c.tenants.Open(tenant.Owner{User: "paused"}).Add(tenant.Connections, 1)
 		for minute := int32(1); minute < 20; minute++ {

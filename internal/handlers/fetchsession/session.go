@@ -17,16 +17,17 @@ import (
 type View struct {
 	Rules     uint64 // auth.Authorizer.Version
 	Caller    auth.Caller
-	Namespace string // its prefix
+	Namespace string // its key
 	Serving   bool   // the broker is in contact with its cluster
 	Committed bool   // isolation level read_committed
 }
 
 // session is the fetch state of one consumer.
 type session struct {
-	id   int32
-	user string
-	byID bool // topics are identified by ID
+	id        int32
+	user      string
+	namespace string // as in View
+	byID      bool   // topics are identified by ID
 
 	// Guarded by Cache.mu.
 	epoch    int32 // expected in the next request

@@ -36,7 +36,7 @@ func newConsumer(t *testing.T, logs []fakeLog) *consumer {
 	for i := range positions {
 		positions[i].Key = Key{Topic: "t", Index: int32(i)}
 	}
-	c.id = c.cache.Create(tenant.Owner{}, positions, false, time.Now())
+	c.id = c.cache.Create(tenant.Owner{}, "", positions, false, time.Now())
 	return c
 }
 

@@ -45,6 +45,7 @@ type PoolStatus struct {
 	BudgetStatus
 	Stored              bool             `json:"stored,omitempty"` // a stored tenant, not a pool of the file
 	Namespace           bool             `json:"namespace,omitempty"`
+	Imports             []string         `json:"imports,omitempty"`
 	Users               []policy.Pattern `json:"users"`
 	ClientIDs           []policy.Pattern `json:"client_ids"`
 	Weight              float64          `json:"weight"`

@@ -45,7 +45,8 @@ func (n *Namespace) LocalACL(a kafka.ACL) (kafka.ACL, bool) {
 	return a, true
 }
 
-// Voids reports whether a stored ACL can have no effect on the members of the namespace.
+// Voids reports whether a stored ACL can have no effect on the members of the namespace,
+// leaving imports aside.
 func (n *Namespace) Voids(a kafka.ACL) bool {
 	switch {
 	case n == nil:

@@ -31,6 +31,18 @@ const (
 // ConsumerProtocol is the protocol type of the groups whose members send these structures.
 const ConsumerProtocol = "consumer"
 
+// Embedding returns a copy of n whose StoredEmbedded and LocalEmbedded translate the imports that
+// visible accepts. They treat any other local name as that of a topic inside.
+func (n *Namespace) Embedding(visible func(stored string) bool) *Namespace {
+	next := *n
+	next.embeds = visible
+	return &next
+}
+
+func (n *Namespace) embedsImport(stored string) bool {
+	return n.embeds != nil && n.localOf[stored] != "" && n.embeds(stored)
+}
+
 // StoredEmbedded returns a copy of a member's data with stored names. It subtracts the bytes that
 // it adds from allowance, and fails if that is not enough.
 func (n *Namespace) StoredEmbedded(e Embedded, data []byte, allowance *int) (stored []byte, err error) {
@@ -38,12 +50,16 @@ func (n *Namespace) StoredEmbedded(e Embedded, data []byte, allowance *int) (sto
 		return bytes.Clone(data), nil
 	}
 	stored = e.rewrite(data, func(name string) (string, bool) {
-		*allowance -= len(n.prefix)
-		if *allowance < 0 || len(n.prefix)+len(name) > math.MaxInt16 {
+		full := n.ImportAs(name)
+		if !n.embedsImport(full) {
+			full = n.prefix + name
+		}
+		*allowance -= max(0, len(full)-len(name))
+		if *allowance < 0 || len(full) > math.MaxInt16 {
 			err = errEmbeddedSize
 			return "", false
 		}
-		return n.prefix + name, true
+		return full, true
 	})
 	return stored, err
 }
@@ -56,7 +72,12 @@ func (n *Namespace) LocalEmbedded(e Embedded, data []byte) []byte {
 	if n == nil {
 		return data
 	}
-	return e.rewrite(data, func(name string) (string, bool) { return strings.CutPrefix(name, n.prefix) })
+	return e.rewrite(data, func(name string) (string, bool) {
+		if n.embedsImport(name) {
+			return n.localOf[name], true
+		}
+		return strings.CutPrefix(name, n.prefix)
+	})
 }
 
 func (e Embedded) rewrite(data []byte, rename func(string) (string, bool)) []byte {

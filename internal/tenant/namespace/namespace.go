@@ -13,12 +13,16 @@ const rejected = "\x00"
 
 // Namespace is the view of one tenant. It is immutable. A nil Namespace is the view of an
 // outsider, which contains everything and translates nothing.
-type Namespace struct{ prefix string }
+type Namespace struct {
+	prefix, key       string
+	storedOf, localOf map[string]string        // the names of imported topics
+	embeds            func(stored string) bool // see Embedding
+}
 
 var _ codec.Translator = (*Namespace)(nil)
 
 // New returns the namespace of the names that begin with a prefix, which must not be empty.
-func New(prefix string) *Namespace { return &Namespace{prefix} }
+func New(prefix string) *Namespace { return &Namespace{prefix: prefix, key: prefix} }
 
 // Prefix returns the prefix, or "" for a nil Namespace.
 func (n *Namespace) Prefix() string {
@@ -26,6 +30,14 @@ func (n *Namespace) Prefix() string {
 		return ""
 	}
 	return n.prefix
+}
+
+// Key returns a short string that is equal for namespaces that translate alike.
+func (n *Namespace) Key() string {
+	if n == nil {
+		return ""
+	}
+	return n.key
 }
 
 // kindOf returns the kind of the names of a resource type, or 0 if no namespace has any.
@@ -63,6 +75,8 @@ func (n *Namespace) Inward(kind codec.NameKind, local string) string {
 		return local
 	case !n.holds(kind, local):
 		return rejected + local
+	case kind == codec.TopicName && n.ImportAs(local) != "":
+		return n.storedOf[local]
 	}
 	return n.prefix + local
 }
@@ -78,6 +92,9 @@ func (n *Namespace) Outward(kind codec.NameKind, stored string) (string, bool) {
 	if local, ok := n.local(kind, stored); ok {
 		return local, true
 	}
+	if kind == codec.TopicName && n.Imports(kafka.TopicResource(stored)) {
+		return n.localOf[stored], true
+	}
 	local, wasRejected := strings.CutPrefix(stored, rejected)
 	if !wasRejected || n.holds(kind, local) {
 		return "", false
@@ -88,17 +105,20 @@ func (n *Namespace) Outward(kind codec.NameKind, stored string) (string, bool) {
 // local returns the local name of a stored name that is inside.
 func (n *Namespace) local(kind codec.NameKind, stored string) (string, bool) {
 	local, ok := strings.CutPrefix(stored, n.prefix)
+	if ok && kind == codec.TopicName && n.ImportAs(local) != "" {
+		return local, false
+	}
 	return local, ok && kind != 0 && n.holds(kind, local) && !isNoTopic(kind, local)
 }
 
-// Local returns the name by which members know a resource, or "" if it is outside.
+// Local returns the name by which members know a resource, or "" if they have none.
 func (n *Namespace) Local(r kafka.Resource) string {
 	local, _ := n.Outward(kindOf(r.Type), r.Name)
 	return local
 }
 
-// Contains reports whether a resource is inside the namespace. The cluster, users and
-// delegation tokens are not.
+// Contains reports whether a resource is inside the namespace. Imported topics, the cluster, users
+// and delegation tokens are not.
 func (n *Namespace) Contains(r kafka.Resource) bool {
 	if n == nil {
 		return true
@@ -107,7 +127,7 @@ func (n *Namespace) Contains(r kafka.Resource) bool {
 	return inside
 }
 
-// Scope returns the resource whose ACLs apply to r, or false if members may never use r. A name
+// Scope returns the resource whose ACLs apply to r, or false if r is not inside. A name
 // that no topic can have is authorized as if it were inside, and so fails as it does in Kafka.
 func (n *Namespace) Scope(r kafka.Resource) (kafka.Resource, bool) {
 	if n != nil && isNoTopic(kindOf(r.Type), r.Name) {

@@ -51,15 +51,18 @@ func (k Key) checkText(value string) error {
 // checkChange calls k.check for what the key's value in t adds to its old value.
 func (k Key) checkChange(t *Tenant, old string) error {
 	value := t.Configs[k.Name]
-	if k.check == nil || value == "" || value == old {
+	if value == "" || value == old {
+		return nil
+	}
+	items := splitStored(value)
+	if k.ByAdmin && len(items) > maxTeamItems {
+		return fmt.Errorf("the list has %d items; the maximum is %d", len(items), maxTeamItems)
+	}
+	if k.check == nil {
 		return nil
 	}
 	if !k.IsList {
 		return k.check(t, value)
-	}
-	items := splitStored(value)
-	if k.ByAdmin && len(items) > maxTeamItems {
-		return fmt.Errorf("the list has %d items; the maximum is %d (use a pattern that ends in *)", len(items), maxTeamItems)
 	}
 	for _, item := range addedItems(splitStored(old), items) {
 		if err := k.check(t, item); err != nil {

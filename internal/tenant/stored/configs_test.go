@@ -183,6 +183,7 @@ func expectOwner(t *testing.T, seed uint64, s *Set, name string, got *Tenant, ma
 func FuzzEdit(f *testing.F) {
 	f.Add("a.users=[a,a.*];a.admins=a;a.prefix=a.;a.produce=20MiB;broker.fetch=1GiB")
 	f.Add("a.users=[[a]];a.burst=1m;a.request=5%;a.access=acl;a.namespace=False")
+	f.Add("a.users=a;a.prefix=a.;a.namespace=true;a.imports=[t = b.t,b.u]")
 	f.Add("a.users=a.*;a.prefix=a.;a.restricted=[a.r*,a.b];a.protected=t,*;a.self_service=TRUE")
 	f.Fuzz(func(t *testing.T, text string) {
 		e, err := NewSet(nil).Edit(values(text))

@@ -22,6 +22,12 @@ const SuperUsersConfig = ConfigPrefix + "super.users"
 // tenant:NAME, pool:NAME or user:NAME.
 const OwnerConfig = ConfigPrefix + "owner"
 
+// Further read-only configs of a topic, returned only when asked for by name.
+const (
+	ImportersConfig = ConfigPrefix + "importers" // the tenants that import it and may read it, as JSON
+	ProtectedConfig = ConfigPrefix + "protected" // true, or absent
+)
+
 // The keys that are not limits.
 const (
 	KeyUsers     = "users"
@@ -32,6 +38,7 @@ const (
 
 	KeyRestricted  = "restricted"
 	KeyProtected   = "protected"
+	KeyImports     = "imports"
 	KeySelfService = "self_service"
 
 	// KeyStatus is read-only, and not among Keys. Its value is a Status.
@@ -100,8 +107,12 @@ var Keys = append([]Key{
 		Doc: "topics that cannot be deleted: names without the tenant's prefix, which may end in *",
 	},
 	{
+		Name: KeyImports, Format: 4, IsList: true, KeptIfOmitted: true, ByAdmin: true, read: readImports,
+		Doc: "topics outside the namespace that members can read if the owner allows it: LOCAL=FULL, or FULL",
+	},
+	{
 		Name: KeySelfService, Format: 4, IsBool: true, KeptIfOmitted: true, read: readSelfService,
-		Doc: "true lets the tenant's admins change restricted and protected",
+		Doc: "true lets the tenant's admins change restricted, protected and imports",
 	},
 }, limitKeys()...)
 

@@ -140,6 +140,10 @@ func (t *Tenant) readKey(key Key, value string, isNew bool) error {
 		if value != "true" && value != "false" {
 			return errors.New("expected true or false")
 		}
+		if value == "false" && key.KeptIfOmitted { // storing the default would raise the format
+			t.emptied = append(t.emptied, key.Name)
+			return nil
+		}
 	}
 	if key.ByAdmin && t.Prefix == "" {
 		return errors.New("this needs a tenant with a prefix (set prefix)")

@@ -21,7 +21,7 @@ func TestKeysOfEachFormat(t *testing.T) {
 		3: strings.Fields(`users admins prefix access namespace produce fetch burst request weight mode
 			max_storage max_partitions max_groups max_transactional_ids max_connections
 			broker.produce broker.fetch broker.mode`),
-		4: {"restricted", "protected", "self_service"},
+		4: {"restricted", "protected", "imports", "self_service"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

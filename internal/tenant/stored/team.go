@@ -36,8 +36,8 @@ func (t *Tenant) Protects(topic string) bool {
 	return t.Owns(topic) && t.protected.find(topic[len(t.Prefix):]) != nil
 }
 
-// Declared returns a copy of Configs that also has "" for each KeptIfOmitted list that was
-// parsed without an item. That is how a file empties such a list.
+// Declared returns a copy of Configs that also has "" for each KeptIfOmitted key that was
+// parsed as false or without an item. That is how a file turns such a key off.
 func (t *Tenant) Declared() map[string]string {
 	keys := maps.Clone(t.Configs)
 	for _, key := range t.emptied {

@@ -28,7 +28,7 @@ type Tenant struct {
 
 	patterns              []pattern // Users without those that another covers
 	restricted, protected index
-	emptied               []string // the KeptIfOmitted lists that were given without an item
+	emptied               []string // the KeptIfOmitted keys that were given as false or without an item
 }
 
 // Total is the stored part of the broker total. Its keys replace those of the policy file.
@@ -102,7 +102,7 @@ func ChangedAccess(old, next *Tenant) string {
 }
 
 // SameView reports whether a user who was a member of old, and is one of next, sees the
-// same names. Nil stands for no tenant.
+// same names, apart from imports. Nil stands for no tenant.
 func SameView(old, next *Tenant) bool {
 	if old == nil || next == nil {
 		return old == next

@@ -2,6 +2,7 @@ package tenantfile
 
 import (
 	"fmt"
+	"maps"
 
 	"kaasd/internal/tenant/stored"
 )
@@ -20,6 +21,7 @@ func WithKeptKeys(old, entry *stored.Tenant) (*stored.Tenant, error) {
 			keys[key.Name] = value
 		}
 	}
+	maps.DeleteFunc(keys, func(_, value string) bool { return value == "" })
 	t, err := ParseChange(old, keys)
 	if err != nil {
 		return nil, fmt.Errorf("tenant %s keeps a key that the file omits: %w", old.Name, err)

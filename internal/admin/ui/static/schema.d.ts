@@ -102,6 +102,7 @@ export type Share = Shared & TenantName & { weight: number };
 export interface Pool extends Rule {
   stored?: boolean;
   namespace?: boolean;
+  imports?: string[];
   users: string[];
   client_ids: string[];
   topics?: string[];

@@ -61,7 +61,8 @@ function showTitle({ pool, user = "" }, row) {
   /** @type {(label: string, patterns?: string[]) => string} */
   const list = (label, patterns = []) => (patterns.length > 0 ? `. ${label}: ${printable(patterns.join(", "))}` : "");
   const lists = [list("Users", config?.users), list("Client IDs", config?.client_ids), list("Topics", config?.topics)];
-  const facts = row && small(tenantKind(row), ...lists, config?.namespace ? " (members see names without the prefix)" : "");
+  const names = config?.namespace ? " (members see names without the prefix)" : "";
+  const facts = row && small(tenantKind(row), ...lists, names, list("Imports", config?.imports));
   render("tenant-title", h("h2", {}, name(pool ?? user), facts), state && badge(state.text, state.tone));
 }
 
