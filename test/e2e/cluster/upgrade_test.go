@@ -41,7 +41,7 @@ var (
 		refusal: "version 2, but this release reads version 1 (upgrade kaasd)",
 	}
 	teamKeys = newFormat{
-		flags:   []string{"--self-service", "--protected=orders", "--restricted=shop.reader"},
+		flags:   []string{"--self-service", "--protected=orders", "--restricted=shop.reader", "--namespace --imports=clicks=web.events"},
 		configs: map[string]string{"users": "shop", "prefix": "shop.", "protected": "orders"},
 		lack:    "cannot read the tenant keys",
 		advice:  "a broker runs an earlier release of kaasd, which does not know the tenant key",
