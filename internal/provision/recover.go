@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/internal/txn"
 )
 
 const (
@@ -50,7 +51,7 @@ type recoverer struct {
 	lastEpoch int32
 
 	// run.mu guards these while a step writes to them.
-	decisions map[decisionKey][]decided
+	decisions txn.Outcomes
 	offsets   map[wal.LogID]storage.Offsets // of the topics
 	report    Recovery
 }
@@ -66,7 +67,7 @@ func Recover(ctx context.Context, o Options) (Recovery, error) {
 	defer run.close()
 	run.incarnation = incarnationPrefix + run.incarnation
 	r := &recoverer{
-		run: run, logs: map[wal.LogID]*recoveredLog{}, decisions: map[decisionKey][]decided{},
+		run: run, logs: map[wal.LogID]*recoveredLog{}, decisions: txn.Outcomes{},
 		offsets: map[wal.LogID]storage.Offsets{}, report: Recovery{Warnings: []string{}},
 	}
 	for _, step := range []func(context.Context) error{r.survey, r.begin, r.restoreLogs, r.checkHeartbeat} {

@@ -22,18 +22,6 @@ import (
 	"kaasd/internal/txn"
 )
 
-// decisionKey is one producer epoch in one partition or group.
-type decisionKey struct {
-	txn.Participant
-	producer kafka.Producer
-}
-
-// decided is the outcome of the transaction that began before an offset.
-type decided struct {
-	before int64
-	commit bool
-}
-
 func (r *recoverer) restoreLogs(ctx context.Context) error {
 	var topics, groups, transactions []*recoveredLog
 	for _, l := range slices.SortedFunc(maps.Values(r.logs), compareLogs) {
@@ -75,12 +63,7 @@ func (r *recoverer) readDecisions(ctx context.Context, l *recoveredLog, tail []r
 		return err
 	}
 	r.mu.Lock()
-	for _, d := range decisions {
-		for _, t := range d.Targets {
-			key := decisionKey{t.Participant, d.Producer}
-			r.decisions[key] = append(r.decisions[key], decided{t.Before, d.Commit})
-		}
-	}
+	maps.Copy(r.decisions, decisions) // a producer ID is in one shard
 	r.mu.Unlock()
 	return r.setRoot(ctx, l.Partition, "")
 }
@@ -152,9 +135,9 @@ func (r *recoverer) markers(l *recoveredLog, producers []storage.Producer) (mark
 		if p.TxnStart < 0 {
 			continue
 		}
-		decisions := r.decisions[decisionKey{txn.Participant{Topic: l.ID, Partition: l.Partition.Partition}, kafka.Producer{ID: p.ID, Epoch: p.Epoch}}]
-		i := slices.IndexFunc(decisions, func(d decided) bool { return p.TxnStart < d.before })
-		marker := record.Marker{Commit: i >= 0 && decisions[i].commit, CoordinatorEpoch: r.epoch()}
+		in := txn.Participant{Topic: l.ID, Partition: l.Partition.Partition}
+		commit := r.decisions.Commits(in, kafka.Producer{ID: p.ID, Epoch: p.Epoch}, p.TxnStart)
+		marker := record.Marker{Commit: commit, CoordinatorEpoch: r.epoch()}
 		fencing := min(p.Epoch, math.MaxInt16-1) + 1
 		markers = append(markers, record.NewMarker(p.ID, fencing, marker, time.Now().UnixMilli()))
 	}
@@ -211,10 +194,10 @@ func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
 	defer c.Close()
 	for name, producers := range c.OpenTxns() {
 		for _, p := range producers {
-			decisions := r.decisions[decisionKey{txn.Participant{Group: name}, p}]
+			decisions := r.decisions[txn.Writer{In: txn.Participant{Group: name}, Producer: p}]
 			// The first that applies ends the transaction.
-			for _, d := range slices.Concat(decisions, []decided{{before: txn.AnyOffset}}) {
-				if err := c.EndTxn(ctx, now, name, p, d.before, d.commit); err != nil {
+			for _, d := range slices.Concat(decisions, []txn.Outcome{{Before: txn.AnyOffset}}) {
+				if err := c.EndTxn(ctx, now, name, p, d.Before, d.Commit); err != nil {
 					return err
 				}
 			}

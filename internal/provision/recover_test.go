@@ -78,8 +78,8 @@ func TestSecondRecoveryIgnoresEmptiedTransactionLogs(t *testing.T) {
 // An imported log can hold a decision together with the producer's next transaction.
 func TestDecisionEndsOnlyItsOwnTransaction(t *testing.T) {
 	l := &recoveredLog{Partition: partitionOf("t", craftedTopic, 0)}
-	key := decisionKey{txn.Participant{Topic: craftedTopic}, kafka.Producer{ID: 7, Epoch: 1}}
-	r := &recoverer{run: &run{}, decisions: map[decisionKey][]decided{key: {{10, true}, {20, false}, {30, true}}}}
+	key := txn.Writer{In: txn.Participant{Topic: craftedTopic}, Producer: kafka.Producer{ID: 7, Epoch: 1}}
+	r := &recoverer{run: &run{}, decisions: txn.Outcomes{key: {{Before: 10, Commit: true}, {Before: 20}, {Before: 30, Commit: true}}}}
 	var got []bool
 	for _, marker := range r.markers(l, []storage.Producer{
 		{ID: 7, Epoch: 1, TxnStart: 9}, {ID: 7, Epoch: 1, TxnStart: 10}, {ID: 7, Epoch: 1, TxnStart: 20}, {ID: 7, Epoch: 1, TxnStart: 30},

@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
@@ -12,8 +11,8 @@ import (
 )
 
 // Unsettled returns the decisions in the batches of a transaction log whose markers may
-// be missing. Those of one transactional ID are in order.
-func Unsettled(batches []record.Batch) ([]Decision, error) {
+// be missing.
+func Unsettled(batches []record.Batch) (Outcomes, error) {
 	entries := replayed{}
 	for _, b := range batches {
 		for r, err := range b.Records() {
@@ -25,25 +24,39 @@ func Unsettled(batches []record.Batch) ([]Decision, error) {
 			}
 		}
 	}
-	return entries.decisions(), nil
+	return entries.outcomes(), nil
 }
 
 // ReadUnsettled is Unsettled for a whole log.
-func ReadUnsettled(ctx context.Context, log storage.Log) ([]Decision, error) {
+func ReadUnsettled(ctx context.Context, log storage.Log) (Outcomes, error) {
 	entries := replayed{}
 	if _, err := statelog.New(log, statelog.Options{}).Replay(ctx, entries.apply); err != nil {
 		return nil, fmt.Errorf("read the transaction log: %w", err)
 	}
-	return entries.decisions(), nil
+	return entries.outcomes(), nil
 }
 
-// Commits reports whether the unsettled decisions commit an open transaction, which began at
-// the offset first of a participant's log.
-func Commits(unsettled []Decision, in Participant, p kafka.Producer, first int64) bool {
-	covers := func(t Target) bool { return t.Participant == in && first < t.Before }
-	for _, d := range unsettled {
-		if d.Producer == p && slices.ContainsFunc(d.Targets, covers) {
-			return d.Commit
+// Outcomes holds unsettled decisions, oldest first.
+type Outcomes map[Writer][]Outcome
+
+// Writer is one producer epoch in one partition or group.
+type Writer struct {
+	In       Participant
+	Producer kafka.Producer
+}
+
+// Outcome ends the transaction that began before an offset.
+type Outcome struct {
+	Before int64
+	Commit bool
+}
+
+// Commits reports whether the decisions commit an open transaction, which began at the offset
+// first of a participant's log.
+func (o Outcomes) Commits(in Participant, p kafka.Producer, first int64) bool {
+	for _, outcome := range o[Writer{in, p}] {
+		if first < outcome.Before {
+			return outcome.Commit
 		}
 	}
 	return false
@@ -68,11 +81,15 @@ func (entries replayed) apply(r record.Record) error {
 	return nil
 }
 
-func (entries replayed) decisions() (decisions []Decision) {
+func (entries replayed) outcomes() Outcomes {
+	all := Outcomes{}
 	for _, e := range entries {
 		for _, d := range e.decisions {
-			decisions = append(decisions, d.Decision)
+			for _, t := range d.Targets {
+				w := Writer{t.Participant, d.Producer}
+				all[w] = append(all[w], Outcome{t.Before, d.Commit})
+			}
 		}
 	}
-	return decisions
+	return all
 }

@@ -26,7 +26,7 @@ type Backup struct {
 	path      string
 	dir       *segment.Stopped
 	image     *metadata.Image
-	decisions []txn.Decision // whose markers may be missing
+	decisions txn.Outcomes // whose markers may be missing
 }
 
 var _ Source = (*Backup)(nil)
@@ -113,7 +113,7 @@ func (b *Backup) Groups(ctx context.Context) (groups []Group, err error) {
 		return nil, b.damaged(err)
 	}
 	all, err := group.ReadPositions(ctx, log, b.image, func(name string, p kafka.Producer, first int64) bool {
-		return txn.Commits(b.decisions, txn.Participant{Group: name}, p, first)
+		return b.decisions.Commits(txn.Participant{Group: name}, p, first)
 	})
 	if err != nil {
 		return nil, b.damaged(err)
@@ -139,7 +139,7 @@ func (b *Backup) uncommitted(id storage.Partition) (open []storage.AbortedTxn, e
 	producers, err := log.Producers()
 	participant := txn.Participant{Topic: id.ID, Partition: id.Partition}
 	for _, p := range producers {
-		if p.TxnStart >= 0 && !txn.Commits(b.decisions, participant, kafka.Producer{ID: p.ID, Epoch: p.Epoch}, p.TxnStart) {
+		if p.TxnStart >= 0 && !b.decisions.Commits(participant, kafka.Producer{ID: p.ID, Epoch: p.Epoch}, p.TxnStart) {
 			open = append(open, storage.AbortedTxn{ProducerID: p.ID, FirstOffset: p.TxnStart})
 		}
 	}
