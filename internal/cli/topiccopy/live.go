@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/compare"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
@@ -39,10 +40,9 @@ func (l Live) Tenants(ctx context.Context) []*stored.Tenant {
 // namespace returns the tenant in whose namespace the login is, or nil. Only there does the
 // broker reject a name with the tenant's prefix.
 func (l Live) namespace(ctx context.Context) *stored.Tenant {
-	tenants, _ := tenantadmin.Load(ctx, l.Cluster)
-	all := tenants.Sorted()
-	if len(all) == 1 && all[0].Names != nil && l.Cluster.CheckGroupName(ctx, all[0].Prefix+"group") != nil {
-		return all[0]
+	t := compare.OnlyNamespace(ctx, l.Cluster)
+	if t != nil && l.Cluster.CheckGroupName(ctx, t.Prefix+"group") != nil {
+		return t
 	}
 	return nil
 }
