@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -19,7 +21,9 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/topiccopy"
 	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/vfs"
 )
 
 const firstSegment = "/00000000000000000000.log"
@@ -147,6 +151,38 @@ func TestCopyBesideAnIntactTopic(t *testing.T) {
 	s.a.must("group reset ahead --topic t --to 3 --yes")
 	s.want(command+" --dry-run", "group a.ahead goes back from offset 3 to 1 in a.t-0")
 	s.wantWithout(command+" --dry-run", "idle goes back", "done goes back")
+}
+
+func TestCopySelectsATenantsTopics(t *testing.T) {
+	s := startCopySite(t)
+	s.a.must("topic create t")
+	s.must("topic create foreign")
+	command := "topic copy --dry-run --from-backup " + s.backup(s.data)
+	s.wantWithout(command+" --tenant a", "foreign")
+	s.wantError(command+" --tenant b", exit.Failed, "no topics to copy")
+	s.wantError(command+" --tenant c", exit.Usage, `no tenant "c"`)
+	s.b.wantError("topic copy --tenant a --from-command-config DIR/a.properties", exit.Usage, "inside a namespace, use --all")
+
+	s.must("tenant delete b --yes") // the operator now sees one tenant, as a member does
+	s.want(command+" --tenant a", "a.t to a.t:")
+}
+
+func TestCopyStopsReadingABackupWhenInterrupted(t *testing.T) {
+	s := startCopySite(t)
+	s.a.must("topic create t")
+	s.write(s.client(s.a), "t", "0", "1")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	backup, err := topiccopy.OpenBackup(ctx, vfs.OS(), s.backup(s.data))
+	s.ok(err)
+	defer backup.Close()
+	err = backup.Read(ctx, client.Partition{Topic: "a.t", Stable: 2}, 0, func(record.Batch) error {
+		cancel()
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want %v", err, context.Canceled)
+	}
 }
 
 func TestCopyTakesOnlyCommittedRecords(t *testing.T) {

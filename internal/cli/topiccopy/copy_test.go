@@ -165,8 +165,8 @@ func TestCopyNoticesChangesOfTheTarget(t *testing.T) {
 		s := newRandomSource(rand.New(rand.NewPCG(1, 0)), topic)
 		c := plan(t, s, address)
 		s.onBatch = func() error { return tt.change(topic) }
-		if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: got %v, want %q", topic, err, tt.want)
+		if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "again") {
+			t.Errorf("%s: got %v, want %q and no advice to try again", topic, err, tt.want)
 		}
 	}
 	if groups := must(other.Groups(t.Context())); len(groups) > 0 {

@@ -3,11 +3,13 @@ package topiccopy
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 )
 
@@ -51,5 +53,54 @@ func TestChecksumCoversEveryField(t *testing.T) {
 			t.Errorf("case %d has the checksum of an earlier one", i)
 		}
 		seen[c.sum] = true
+	}
+}
+
+func batchAt(offset int64, builder *record.Builder) record.Batch {
+	b := builder.Add(1, nil, []byte("value")).Batch()
+	b.Stamp(offset, 0)
+	return b
+}
+
+func TestSegmentWithDamageOutsideTheChecksum(t *testing.T) {
+	at := func(offset int64) record.Batch { return batchAt(offset, record.NewBuilder(record.None)) }
+	long := at(1)
+	long[9]++ // in the length
+	for name, second := range map[string]record.Batch{"repeated offset": at(0), "offset past the end": at(2), "length": long} {
+		data := slices.Concat(at(0), second)
+		s := segment.Exported{Data: bytes.NewReader(data), Size: int64(len(data)), Next: 2}
+		err := scanSegment(s, func(record.Batch) error { return nil })
+		if err == nil || !strings.Contains(err.Error(), "invalid batch header") {
+			t.Errorf("%s: got %v, want an invalid header", name, err)
+		}
+	}
+}
+
+func TestResponseMayBeCutButNotDamaged(t *testing.T) {
+	b := batchAt(0, record.NewBuilder(record.None))
+	response := &kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(b, b[:len(b)-1])}
+	var f fetched
+	if next, err := f.decode(response); next != 1 || err != nil {
+		t.Errorf("cut: got offset %d and error %v, want 1 and none", next, err)
+	}
+	response.RecordBatches[len(b)-2]++
+	if _, err := f.decode(response); err == nil || len(f.batches) > 0 {
+		t.Errorf("damaged: got %d batches and error %v, want only an error", len(f.batches), err)
+	}
+}
+
+func TestNestedAbortedTransactionsAreDropped(t *testing.T) {
+	var got []int64
+	inMarkerOrder := []storage.AbortedTxn{{ProducerID: 2, FirstOffset: 1}, {ProducerID: 1, FirstOffset: 0}}
+	visit := onlyCommitted(inMarkerOrder, func(b record.Batch) error {
+		got = append(got, b.BaseOffset())
+		return nil
+	})
+	of := func(id int64) *record.Builder { return record.NewBuilder(record.None).Producer(id, 0, 0) }
+	for offset, builder := range []*record.Builder{of(1).Transactional(), of(2).Transactional(), of(3).Transactional(), of(1)} {
+		_ = visit(batchAt(int64(offset), builder))
+	}
+	if want := []int64{2, 3}; !slices.Equal(got, want) {
+		t.Errorf("got the offsets %v, want %v", got, want)
 	}
 }
