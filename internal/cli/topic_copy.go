@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -131,6 +132,10 @@ func (t *topicCopy) run(c *cobra.Command, names []string) error {
 	}
 	defer target.Close()
 
+	// kgo allocates each response, and little else is live, so the collector would run every few fetches.
+	if t.variables()["GOGC"] == "" {
+		debug.SetGCPercent(300)
+	}
 	progress := t.newProgress()
 	o := t.options
 	o.Source, o.Target = source, target

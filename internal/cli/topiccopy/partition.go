@@ -141,11 +141,14 @@ func (c *Copy) encode(ctx context.Context, p *partition, batches chan<- record.B
 	var sequence int32
 	builder := record.NewBuilder(codec)
 	reported := p.next
+	// The channel has no buffer, so once it has taken a batch, the one before is no longer in use.
+	var sending, spare record.Batch
 	flush := func() error {
 		if builder.Len() == 0 {
 			return nil
 		}
-		b := builder.Producer(c.producer.ID, c.producer.Epoch, sequence).Batch()
+		b := builder.Producer(c.producer.ID, c.producer.Epoch, sequence).BatchIn(spare)
+		sending, spare = b, sending
 		sequence = (b.LastSequence() + 1) & math.MaxInt32
 		c.progress.advance(p.topic.Target, p.next-reported)
 		reported = p.next

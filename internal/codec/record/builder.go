@@ -77,8 +77,12 @@ func appendField(dst, field []byte) []byte {
 }
 
 // Batch returns the records added so far as a new batch at base offset 0.
-func (b *Builder) Batch() Batch {
-	batch := Batch(compress(make([]byte, HeaderSize, HeaderSize+len(b.raw)), b.codec, b.raw))
+func (b *Builder) Batch() Batch { return b.BatchIn(make([]byte, 0, HeaderSize+len(b.raw))) }
+
+// BatchIn is like Batch, but overwrites buf if the batch fits into its capacity.
+func (b *Builder) BatchIn(buf []byte) Batch {
+	header := append(buf[:0], make([]byte, HeaderSize)...)
+	batch := Batch(compress(header, b.codec, b.raw))
 	batch[16] = Magic2
 	binary.BigEndian.PutUint32(batch[12:], 0xffffffff) // no leader epoch yet
 	binary.BigEndian.PutUint16(batch[21:], uint16(b.codec)|b.attributes)
