@@ -207,16 +207,21 @@ func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
 	s.b.want("topic copy --all --from-command-config DIR/a.properties", "up to offset 4 of 7", "last stable offsets")
 	s.b.want("topic consume t", `\Acommitted\n\z`)
 
-	// A backup between a decision and its markers has only the next batch of the transaction log.
+	// A backup between a decision and its markers has more of the transaction log, and of no other.
 	cut := s.backup(s.data)
 	s.ok(second.EndTransaction(ctx, kgo.TryCommit))
 	const log = "/__kaasd_transactions-0" + firstSegment
 	old := s.files(cut)[cut+log]
 	current, err := os.ReadFile(s.data + log)
 	s.ok(err)
-	decision, _, err := record.Next(current[len(old):])
-	s.ok(err)
-	s.ok(os.WriteFile(cut+log, current[:len(old)+len(decision)], 0o600))
+	end := len(old)
+	for decided := false; !decided; { // the coordinator may settle the first ID meanwhile
+		batch, _, err := record.Next(current[end:])
+		s.ok(err)
+		end += len(batch)
+		decided = strings.Contains(string(batch), "a.second")
+	}
+	s.ok(os.WriteFile(cut+log, current[:end], 0o600))
 	s.ok(os.Remove(cut + "/clean"))
 
 	s.b.want("topic copy a.t --from-backup "+s.backup(cut), `3 records \(the target already had 1\)`)
