@@ -3,12 +3,14 @@ package group
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/group/offsetstopic"
+	"kaasd/internal/sorted"
 	"kaasd/internal/storage/statelog"
 )
 
@@ -44,6 +46,8 @@ func (c *Coordinator) replay(ctx context.Context, now time.Time) (*shard, error)
 	if err != nil {
 		return nil, fmt.Errorf("read the group log: %w", err)
 	}
+	s.names = sorted.NewNames(maps.Keys(s.groups)) // much faster than adding each
+	s.replayed = true
 	if end := s.log.Offsets().End; next < end {
 		s.logger.Warn("the last records of the group log were not synced and were lost in a power failure", zap.Int64("records", end-next))
 	}
@@ -77,7 +81,6 @@ func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCom
 		return s.findOrCreate(now, c.Group).replayState(now, c)
 	case *groupDeleted:
 		delete(s.groups, c.Group)
-		s.names = s.names.Without(c.Group)
 	}
 	return nil
 }

@@ -36,9 +36,10 @@ type shard struct {
 	stopped    chan struct{}
 	errStopped error // what requests get once stopped is closed
 
-	mu     sync.RWMutex
-	groups map[string]*group
-	names  sorted.Names // the keys of groups
+	mu       sync.RWMutex
+	groups   map[string]*group
+	names    sorted.Names // the keys of groups, once replayed is set
+	replayed bool
 	// removedEnd is the log offset after the records of all groups that have left groups.
 	removedEnd int64
 }
@@ -60,7 +61,9 @@ func (s *shard) findOrCreate(now time.Time, name string) *group {
 	if g == nil {
 		g = &group{name: name, members: s.newClassic(now), written: s.removedEnd}
 		s.groups[name] = g
-		s.names = s.names.With(name)
+		if s.replayed {
+			s.names = s.names.With(name)
+		}
 	}
 	return g
 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/sorted"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
 	"kaasd/internal/tenant"
@@ -53,6 +55,8 @@ func (c *Coordinator) load(ctx context.Context) error {
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	defer context.AfterFunc(ctx, s.stop)()
 	_, err := s.log.Replay(ctx, s.replay)
+	s.ids = sorted.NewNames(maps.Keys(s.entries)) // much faster than adding each
+	s.replayed = true
 	if err == nil {
 		err = s.sync() // a killed process can leave a decision that is readable but not durable
 	}

@@ -40,7 +40,8 @@ type shard struct {
 
 	mu        sync.RWMutex
 	entries   map[string]*entry
-	ids       sorted.Names        // the keys of entries
+	ids       sorted.Names // the keys of entries, once replayed is set
+	replayed  bool
 	unsettled map[*entry]struct{} // entries with decisions
 }
 
@@ -56,7 +57,9 @@ func (s *shard) find(id string, create bool) *entry {
 	defer s.mu.Unlock()
 	if s.entries[id] == nil {
 		s.entries[id] = newEntry(id)
-		s.ids = s.ids.With(id)
+		if s.replayed {
+			s.ids = s.ids.With(id)
+		}
 	}
 	return s.entries[id]
 }
