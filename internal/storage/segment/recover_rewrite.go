@@ -75,18 +75,25 @@ func (r *recovery) rewriteTopicID() error {
 }
 
 // rewrite writes a file's bytes from pos on over themselves, and syncs them.
+//
+// Linux keeps a writeback error that no process has seen, and reports it to the next sync of the
+// file. So the first sync can fail on a healthy disk. It may also have failed on its own writes,
+// which is why the second attempt writes the bytes again.
 func (r *recovery) rewrite(file vfs.File, pos int64) error {
 	size, err := file.Size()
 	if err != nil {
 		return err
 	}
-	if err := r.copyRange(io.NewOffsetWriter(file, pos), file, pos, size); err != nil {
-		return err
+	for range 2 {
+		if err := r.copyRange(io.NewOffsetWriter(file, pos), file, pos, size); err != nil {
+			return err
+		}
+		err = file.Sync()
+		if err == nil {
+			return nil
+		}
 	}
-	if err := file.Sync(); err != nil {
-		return r.l.failPermanently("sync", err)
-	}
-	return nil
+	return r.l.failPermanently("sync", err)
 }
 
 // copyRange copies the bytes [pos, end) of a file.

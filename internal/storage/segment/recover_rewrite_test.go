@@ -198,3 +198,34 @@ func TestTopicIDOfLogThatWasCheckpointedEmptyIsSynced(t *testing.T) {
 		t.Errorf("got topic ID %s and %v, want %s", id, err, ordersID)
 	}
 }
+
+// The first sync after a restart can report a writeback error of the killed broker.
+func TestRecoveryOutlivesOneFailedSync(t *testing.T) {
+	for failures, wantOnline := range map[int]bool{1: true, 2: false} {
+		o, fs := backup(t, true)
+		s := openStore(t, o)
+		appendBatch(t, openLog(t, s, smallSegments()), batch(1, noon.UnixMilli(), "value 0"))
+		kill(s)
+		left := failures
+		fs.Fail(func(call string) error {
+			if call != "sync orders-0/"+baseName(12)+logSuffix || left == 0 {
+				return nil
+			}
+			left--
+			return errDisk
+		})
+		s = openStore(t, o)
+		_, err := openLog(t, s, smallSegments()).Append(batch(1, noon.UnixMilli(), "value 0"), noon)
+		if online := err == nil; online != wantOnline {
+			t.Fatalf("%d failed syncs: got %v, want online = %t", failures, err, wantOnline)
+		}
+		if !wantOnline {
+			continue
+		}
+		stop(t, s)
+		o.FS = fs.AfterPowerCut(0)
+		if got := values(t, openLog(t, openStore(t, o), smallSegments()), 0); len(got) != 17 {
+			t.Errorf("got %d records after a power cut, want 17", len(got))
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
@@ -67,7 +68,12 @@ func (n *thinNode) produce(ctx context.Context, client *kgo.Client, count int, v
 func (n *thinNode) mustProduce(count int, value string) {
 	client := newClient(n.t, n.Address)
 	defer client.Close()
-	harness.Must(n.t, n.produce(n.t.Context(), client, count, value))
+	// A context does not end the retries of an idempotent producer.
+	timeout := time.AfterFunc(harness.Timeout, client.Close)
+	defer timeout.Stop()
+	if err := n.produce(n.t.Context(), client, count, value); err != nil {
+		n.t.Fatalf("produce: %v\n%s", err, n.Output())
+	}
 }
 
 // failSync fills the pool until a sync has failed and end has stopped the broker.
