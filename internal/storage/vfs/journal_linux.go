@@ -231,4 +231,4 @@ func writePages(f File, flags int) error {
 }
 
 // fsync also commits timestamps and names, unlike File.Sync.
-func fsync(f descriptor) error { return fileCall("fsync", f, unix.Fsync) }
+func fsync(f descriptor) error { return fileCall("fsync", f, sysFsync) }

@@ -9,7 +9,7 @@ import (
 
 // Sync uses fdatasync, which avoids a journal commit if only the modification time
 // changed.
-func (f osFile) Sync() error { return fileCall("fdatasync", f, syscall.Fdatasync) }
+func (f osFile) Sync() error { return fileCall("fdatasync", f, sysFdatasync) }
 
 // fileCall makes a system call on f, and repeats it after an interruption.
 func fileCall(op string, f descriptor, call func(fd int) error) error {
@@ -32,7 +32,7 @@ func (f osFile) WriteBack(pos, size int64) error {
 	if unix.SyncFileRange(int(f.Fd()), pos, size, 0) != nil {
 		return nil
 	}
-	err := unix.SyncFileRange(int(f.Fd()), pos, size, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+	err := sysSyncFileRange(int(f.Fd()), pos, size, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 	if err == nil || err == unix.EINTR {
 		return nil
 	}
