@@ -131,7 +131,8 @@ func (s *session) complete(c *call, response codec.Message, err error) (server.R
 	}
 	now := time.Now()
 	c.deferRemainingTime(now)
-	s.holding.Load().CountRequestTime(c.handlingTime(now))
+	c.reply.Work = c.handlingTime(now)
+	s.holding.Load().CountRequestTime(c.reply.Work)
 	if err != nil {
 		c.refundGrant()
 		return server.Response{}, fmt.Errorf("%s %d: %w", c.route.Name, c.header.Version, err)

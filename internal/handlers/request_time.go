@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
+	"kaasd/internal/turns"
 )
 
 // request_percentage and a pool's request limit the time that the broker spends on a
@@ -23,12 +24,27 @@ func (c *call) handlingTime(now time.Time) time.Duration {
 	return max(now.Sub(c.now)-c.parked-c.committing, 0) + c.request.Read
 }
 
+// Tenant returns whose turns the connection takes on a saturated CPU. Without a login or a pool,
+// only the client ID tells applications apart.
+func (s *session) Tenant() turns.Tenant {
+	h := s.holding.Load()
+	if h == nil {
+		return turns.Tenant{}
+	}
+	name := h.Tenant()
+	t := turns.Tenant{Pool: name.Pool, User: name.User, Weight: h.Weight()}
+	if name.User == kafka.Anonymous.Name {
+		t.ClientID = s.heldBy.ClientID
+	}
+	return t
+}
+
 // decoderWaiter is a call whose batch waits for a decoder.
 type decoderWaiter call
 
 var _ record.Waiter = (*decoderWaiter)(nil)
 
-func (w *decoderWaiter) Tenant() any            { return w.holding.Load().Tenant() }
+func (w *decoderWaiter) Tenant() any            { return w.session.Tenant() }
 func (w *decoderWaiter) Waited(start time.Time) { (*call)(w).addWait(start) }
 
 // paysForTime reports whether a quota can apply to the connection's request time.

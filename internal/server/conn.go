@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/server/mempool"
+	"kaasd/internal/turns"
 )
 
 // readBufferSize is small because every idle connection keeps a read buffer.
@@ -67,6 +68,10 @@ type conn struct {
 	acked      uint64 // bytes acknowledged by the peer at the last write check
 	pipeline   pipeline
 	copyFrames bool // responses may be pipelined, so frames must not alias buf
+
+	turn       turns.Conn
+	turnStart  time.Time
+	takesTurns bool // as of turnStart
 
 	// Read state, owned by the connection's goroutine.
 	lastActive     time.Time     // end of the last request
@@ -172,6 +177,7 @@ func (c *conn) close(reason error) {
 	if c.leftOver {
 		c.server.leftOver.Add(-1)
 	}
+	c.server.cpu.Assign(&c.turn, turns.Tenant{})
 	c.server.unregister(c)
 	c.acceptor.metrics.open.Dec()
 	if !c.stopping() {

@@ -89,9 +89,10 @@
 //
 // # Overload
 //
-// Three files hold the policies that matter only under overload:
+// Four files hold the policies that matter only under overload:
 //
-//	overload.go            CPU time slices; pacing of rejections and closes
+//	yield.go               CPU time slices, and the tenants' turns
+//	overload.go            pacing of rejections and closes
 //	handshake_limiter.go   handshake slots and eviction
 //	reclaim.go             stricter timeouts while requests wait for memory
 //

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"kaasd/internal/turns"
 )
 
 // Handler creates a Session for each connection.
@@ -62,6 +64,10 @@ type Session interface {
 	// Name identifies the user for fair sharing of request memory. If it is empty, the
 	// client's address is used.
 	Name() string
+
+	// Tenant identifies the connections that share one part of the CPU. It is called after
+	// each request, and is zero until the client is known.
+	Tenant() turns.Tenant
 
 	// End is called once, after the connection closes.
 	End()
@@ -133,6 +139,9 @@ type Payload interface {
 type Response struct {
 	// Payload is nil if nothing is sent (acks=0).
 	Payload Payload
+
+	// Work is the time spent reading and handling the request, without its waits.
+	Work time.Duration
 
 	// Wait, if set, must return before the payload is written; an error closes the
 	// connection. Produce uses it to wait for fsync. Meanwhile the server reads on and

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -51,31 +50,4 @@ func (p *closePacer) pace(accepted uint64) {
 	if closed%closeBatch == 0 && p.enabled.Load() {
 		time.Sleep(pacingPause)
 	}
-}
-
-// A connection yields the CPU after running this long: between requests, and between the
-// reads of a large frame (500 us is about 1 MiB).
-const (
-	requestSlice = 50 * time.Microsecond
-	readSlice    = 500 * time.Microsecond
-)
-
-// startSliceIfWaited starts a new time slice if the connection has waited since its last
-// request. Otherwise the wait would count as running, and it would yield at once.
-func (c *conn) startSliceIfWaited(now time.Time) {
-	if now.Sub(c.lastActive) >= requestSlice {
-		c.sliceStart = now
-	}
-}
-
-// yield lets other goroutines run if the connection has used up its time slice, and
-// returns the time at which it continues. A client that pipelines requests never blocks
-// the goroutine, which would otherwise run for 10 ms until preempted.
-func (c *conn) yield(now time.Time, slice time.Duration) time.Time {
-	if now.Sub(c.sliceStart) < slice {
-		return now
-	}
-	runtime.Gosched()
-	c.sliceStart = time.Now()
-	return c.sliceStart
 }

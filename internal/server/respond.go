@@ -28,6 +28,8 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 		d.drop()
 		return err
 	}
+	c.turn.AddWork(resp.Work)
+	c.server.cpu.Assign(&c.turn, session.Tenant())
 	err = c.dispatch(d)
 	c.lastActive = time.Now()
 	return err
@@ -137,6 +139,7 @@ func (c *conn) send(d delivery) error {
 		return context.Cause(c.life) // nil if only the client is gone
 	}
 	c.writer.coalesce = d.coalesce
+	c.writer.alone = d.response.Alone
 	err := c.writer.write(d.response.Payload, d.frame.holdsMemory())
 	session.Sent(c.writer.work)
 	if isDisconnect(err) {

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/limit"
+	"kaasd/internal/turns"
 )
 
 var (
@@ -37,6 +38,7 @@ type Server struct {
 	closeQueue *closeQueue
 	handshakes handshakeLimiter
 	closePacer closePacer
+	cpu        *turns.CPU // set by Run
 
 	advertiseHint sync.Once
 
@@ -198,6 +200,8 @@ func (s *Server) MaxConnections() int { return s.maxConns }
 func (s *Server) Run(ctx context.Context) error {
 	s.hangups = newHangupPoller()
 	defer s.hangups.close()
+	stopSharing := s.shareCPU()
+	defer stopSharing()
 	var background sync.WaitGroup // accept loops, monitor and close queue
 	for _, a := range slices.Concat(s.acceptors, s.extras) {
 		if a.socket == nil || ctx.Err() != nil {

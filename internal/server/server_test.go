@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
+
+	"kaasd/internal/turns"
 )
 
 // bytesPayload is an in-memory Payload.
@@ -99,7 +101,8 @@ func (s *session) Name() string {
 	}
 	return s.handler.name()
 }
-func (s *session) End() { s.handler.ended.Add(1) }
+func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
+func (s *session) End()                 { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.
 func echo(_ context.Context, r *Request) (Response, error) {

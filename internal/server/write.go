@@ -31,6 +31,8 @@ type responseWriter struct {
 	left        int             // payload bytes not yet written
 	clock       time.Time       // end of the last write, or start of the payload
 	work        time.Duration   // time charged for this payload
+	turnWork    time.Duration   // work when the last turn began
+	alone       bool            // not pipelined, so the connection's own goroutine writes
 	holdsMemory bool            // the request holds pooled memory
 	coalesce    bool            // another response follows shortly
 	gather      *mempool.Buffer // allocated on first use
@@ -49,6 +51,7 @@ func writeTimeout(timeout time.Duration, stopping bool) time.Duration {
 
 func (w *responseWriter) write(p Payload, holdsMemory bool) error {
 	w.left, w.clock, w.work, w.holdsMemory = p.Size(), time.Now(), 0, holdsMemory
+	w.turnWork = 0
 	w.markProgress()
 	defer w.reset()
 	if _, err := p.WriteTo(w); err != nil {
@@ -83,6 +86,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	if len(p) > w.left {
 		return 0, w.tooLong(int64(len(p)))
 	}
+	w.awaitTurn()
 	w.left -= len(p)
 	if w.conn.transport != nil {
 		return w.writeTLS(p)
@@ -226,7 +230,9 @@ func (w *responseWriter) sendAll(v *net.Buffers) error {
 // chargeWork charges the time since the last write, up to maxWork.
 func (w *responseWriter) chargeWork(bytes int) {
 	now := time.Now()
-	w.work += min(now.Sub(w.clock), maxWork(writeWork, bytes))
+	work := min(now.Sub(w.clock), maxWork(writeWork, bytes))
+	w.work += work
+	w.conn.turn.AddWork(work)
 	w.clock = now
 	w.markProgress()
 }

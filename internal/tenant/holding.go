@@ -100,6 +100,14 @@ func (h *Holding) Tenant() Name {
 	return h.account.Load().name
 }
 
+// Weight returns the weight of the tenant of h, which is not nil.
+func (h *Holding) Weight() float64 {
+	if pool := h.account.Load().pool.Load(); pool != nil && pool.Weight > 0 {
+		return pool.Weight
+	}
+	return DefaultLimits().Weight
+}
+
 // IsExempt reports whether the policy exempts the owner of the state.
 func (h *Holding) IsExempt() bool { return h != nil && h.unlimited.Load() && !h.Tenant().IsZero() }
 

@@ -86,6 +86,7 @@ type Policy struct {
 type Pool struct {
 	Name    string
 	Limits  Amounts // 0 is no limit
+	Weight  float64 // of its part of the CPU
 	Observe bool    // count what exceeds a limit instead of rejecting it
 	Stored  bool    // a stored tenant, not a pool of the policy file
 	// IsNamespace is set if members can neither see nor delete names outside the pool's prefix.

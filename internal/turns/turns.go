@@ -1,4 +1,4 @@
-// Package turns shares a few slots, such as decoders or fsync threads, among tenants.
+// Package turns shares the CPU, or a few slots such as decoders or fsync threads, among tenants.
 package turns
 
 import (

@@ -14,7 +14,7 @@ func (p *Policy) Tenants() tenant.Policy {
 	pools := make([]tenant.Pool, len(p.Pools))
 	topics := newPatternIndex()
 	for i, pool := range p.Pools {
-		pools[i] = tenant.Pool{Name: pool.Name, Limits: pool.Max, Observe: pool.Observe, Stored: pool.Stored != nil}
+		pools[i] = tenant.Pool{Name: pool.Name, Limits: pool.Max, Weight: pool.Weight, Observe: pool.Observe, Stored: pool.Stored != nil}
 		if pool.Stored == nil {
 			topics.add(i, pool.Topics)
 		} else {

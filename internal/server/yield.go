@@ -1,0 +1,84 @@
+package server
+
+import (
+	"runtime"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/turns"
+)
+
+// Unless tenants take turns, a connection yields the CPU after running this long: between
+// requests, and between the reads of a large frame (500 us is about 1 MiB).
+const (
+	requestSlice = 50 * time.Microsecond
+	readSlice    = 500 * time.Microsecond
+)
+
+// writeSlice is the length of a turn inside a response.
+const writeSlice = 2 * turns.Slice
+
+// startSliceIfWaited starts a new time slice if the connection has waited since its last
+// request. Otherwise the wait would count as running, and it would yield at once.
+func (c *conn) startSliceIfWaited(now time.Time) {
+	if now.Sub(c.lastActive) >= requestSlice {
+		c.sliceStart = now
+	}
+}
+
+// yield lets other goroutines run if the connection has used up its time slice, and
+// returns the time at which it continues. A client that pipelines requests never blocks
+// the goroutine, which would otherwise run for 10 ms until preempted.
+func (c *conn) yield(now time.Time, slice time.Duration) time.Time {
+	if c.takesTurns || now.Sub(c.sliceStart) < slice {
+		return now
+	}
+	runtime.Gosched()
+	c.sliceStart = time.Now()
+	return c.sliceStart
+}
+
+// shareCPU lets tenants take turns until stop is called, after the last connection has ended.
+func (s *Server) shareCPU() (stop func()) {
+	poller, err := turns.OpenPoller()
+	if err != nil {
+		s.log.Warn("a busy tenant may delay the requests of others", zap.Error(err))
+		s.cpu = turns.NewCPU(runtime.Gosched)
+		return s.cpu.Wait
+	}
+	s.cpu = turns.NewCPU(poller.AwaitIdle)
+	return func() {
+		s.cpu.Wait()
+		poller.Close()
+	}
+}
+
+// awaitRequestTurn is called when a request begins to arrive, so that it waits without memory.
+func (c *conn) awaitRequestTurn() {
+	now := time.Now()
+	if now.Sub(c.turnStart) < turns.Slice {
+		return
+	}
+	waited := c.takeTurn(now, now.Sub(c.lastActive) < requestSlice)
+	c.lastActive = c.lastActive.Add(waited) // keeps the wait out of Request.Read
+}
+
+// awaitTurn is called between the parts of a response, which may have tens of megabytes.
+func (w *responseWriter) awaitTurn() {
+	if !w.alone || w.left < writeStep || w.work-w.turnWork < writeSlice {
+		return
+	}
+	w.turnWork = w.work
+	w.clock = w.clock.Add(w.conn.takeTurn(time.Now(), true)) // the wait is not charged
+}
+
+// takeTurn starts the connection's next turn, and returns how long it has waited for that.
+func (c *conn) takeTurn(now time.Time, busy bool) time.Duration {
+	c.turnStart = now
+	c.takesTurns = c.server.cpu.Take(&c.turn, now, busy)
+	if c.takesTurns {
+		c.turnStart = time.Now()
+	}
+	return c.turnStart.Sub(now)
+}

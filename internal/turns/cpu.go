@@ -1,0 +1,197 @@
+package turns
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// Slice is the length of a turn. A new request waits for half of it on average, and each turn
+	// costs a few microseconds.
+	Slice = 200 * time.Microsecond
+
+	// maxCost bounds the charge for one turn. Work is measured by the clock, so a longer turn has
+	// usually waited for the disk or been preempted.
+	maxCost = 10 * time.Millisecond
+
+	// The processors count as saturated for saturatedFor after a loadWindow in which requests took
+	// saturatedLoad of their time. One connection cannot reach that on two processors.
+	loadWindow    = 10 * time.Millisecond
+	saturatedLoad = 0.6
+	saturatedFor  = time.Second
+
+	// hogTime is just below the time for which Go lets a goroutine run before it preempts it.
+	hogTime = 8 * time.Millisecond
+)
+
+// CPU shares saturated processors among the tenants of connections. It is safe for concurrent use.
+//
+// Go runs every runnable goroutine before it polls the network, and otherwise polls only every
+// 10 ms. So a tenant's part of the CPU would follow its connections, and a new request would wait
+// for all of them. CPU keeps busy connections out of Go's run queue instead:
+//
+//  1. A connection that has used its turn, or whose tenant is ahead of the others, waits here.
+//  2. The dispatcher waits until a processor has nothing else to run and has polled the network.
+//  3. It wakes connections for one Slice, from the tenant that has used the least, and repeats.
+//
+// A turn is not a slot, and is never given back. If its connection waits for a client, a disk or a
+// throttle, the processor has nothing to run, which starts the next turn.
+//
+// Nobody takes turns while only one tenant is connected, or while the processors have time to spare.
+type CPU struct {
+	awaitIdle func()
+	epoch     time.Time // the times below are nanoseconds since then
+
+	several        atomic.Bool  // more than one tenant is connected
+	windowStart    atomic.Int64 // of the current loadWindow
+	windowWork     atomic.Int64
+	saturatedUntil atomic.Int64
+
+	dispatcher sync.WaitGroup
+
+	mu          sync.Mutex
+	accounts    map[Tenant]*account // of the connected tenants
+	queue       fairQueue
+	dispatching bool
+}
+
+// Tenant identifies the connections that share one part of the CPU. A connection with the zero
+// Tenant takes no turns.
+type Tenant struct {
+	Pool, User, ClientID string
+	Weight               float64 // positive
+}
+
+// NewCPU returns a CPU that calls awaitIdle, usually Poller.AwaitIdle, before each turn.
+func NewCPU(awaitIdle func()) *CPU {
+	return &CPU{awaitIdle: awaitIdle, epoch: time.Now(), accounts: map[Tenant]*account{}}
+}
+
+// Wait returns when awaitIdle is no longer in use. All calls of Take must have returned.
+func (c *CPU) Wait() { c.dispatcher.Wait() }
+
+// Conn is the state of one connection. Its zero value has no tenant. Only AddWork may be called
+// concurrently with another use.
+type Conn struct {
+	account *account
+	work    atomic.Int64  // nanoseconds since the last Take
+	cost    time.Duration // of the last turn; charged for the next one, whose cost is not known yet
+	wake    chan struct{} // made for the first wait
+	next    *Conn         // in the account's queue
+}
+
+// AddWork counts time that was spent on the connection.
+func (conn *Conn) AddWork(d time.Duration) { conn.work.Add(int64(d)) }
+
+// Assign moves a connection to a tenant. One that closes must be moved to the zero Tenant.
+func (c *CPU) Assign(conn *Conn, to Tenant) {
+	var from Tenant
+	if conn.account != nil {
+		from = conn.account.tenant
+	}
+	if from == to {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if conn.account != nil {
+		conn.account.conns--
+		if conn.account.conns == 0 {
+			delete(c.accounts, from)
+		}
+		conn.account = nil
+	}
+	if to != (Tenant{}) {
+		if c.accounts[to] == nil {
+			c.accounts[to] = &account{tenant: to}
+		}
+		conn.account = c.accounts[to]
+		conn.account.conns++
+	}
+	conn.work.Store(0) // a login is not the tenant's work
+	c.several.Store(len(c.accounts) > 1)
+}
+
+// Take returns when the connection may run for a Slice, and reports whether connections take turns
+// now. busy says that it has not waited since its last turn.
+func (c *CPU) Take(conn *Conn, now time.Time, busy bool) bool {
+	conn.cost = min(time.Duration(conn.work.Swap(0)), maxCost)
+	if conn.account == nil || !c.several.Load() {
+		return false
+	}
+	at := int64(now.Sub(c.epoch))
+	c.countLoad(conn.cost, at)
+	if at >= c.saturatedUntil.Load() {
+		return false
+	}
+	if c.enqueue(conn, busy) {
+		<-conn.wake
+	}
+	return true
+}
+
+// countLoad adds work to the current window, and evaluates that when it is over.
+func (c *CPU) countLoad(work time.Duration, at int64) {
+	c.windowWork.Add(int64(work))
+	start := c.windowStart.Load()
+	if at-start < int64(loadWindow) || !c.windowStart.CompareAndSwap(start, at) {
+		return
+	}
+	capacity := float64(at-start) * float64(runtime.GOMAXPROCS(0))
+	if float64(c.windowWork.Swap(0)) >= saturatedLoad*capacity {
+		c.saturatedUntil.Store(at + int64(saturatedFor))
+	}
+}
+
+// enqueue reports whether conn has to wait.
+func (c *CPU) enqueue(conn *Conn, busy bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !busy && c.queue.pass(conn) {
+		return false
+	}
+	if conn.wake == nil {
+		conn.wake = make(chan struct{}, 1)
+	}
+	c.queue.push(conn)
+	if !c.dispatching {
+		c.dispatching = true
+		c.dispatcher.Go(c.dispatch)
+	}
+	return true
+}
+
+// dispatch starts turns until no connection waits.
+func (c *CPU) dispatch() {
+	var started time.Duration
+	for more := true; more; {
+		before := time.Now()
+		c.awaitIdle()
+		budget := Slice
+		// Work that takes no turns, such as compaction, leaves no processor idle. Connections then
+		// get as much time as it took, or they would get only one Slice whenever Go preempts it.
+		if other := time.Since(before) - started; other >= hogTime {
+			budget = other
+		}
+		started, more = c.startTurns(budget)
+	}
+}
+
+// startTurns wakes the next connection, and those after it that fit in the budget. It returns the
+// work that is expected of them, and whether others still wait.
+func (c *CPU) startTurns(budget time.Duration) (started time.Duration, more bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for {
+		conn := c.queue.pop()
+		started += conn.cost
+		conn.wake <- struct{}{}
+		next := c.queue.peek()
+		if next == nil || started+next.cost > budget {
+			c.dispatching = next != nil
+			return started, c.dispatching
+		}
+	}
+}

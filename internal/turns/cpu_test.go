@@ -1,0 +1,138 @@
+package turns
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestBusyTenantsGetTimeByWeight(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var q fairQueue
+		var accounts []*account
+		heaviest, conns := 0.0, 0
+		for range 2 + random.IntN(4) {
+			a := &account{tenant: Tenant{Weight: []float64{1, 1, 3, 1000}[random.IntN(4)]}}
+			accounts = append(accounts, a)
+			heaviest = max(heaviest, a.tenant.Weight)
+			cost := time.Duration(100+random.IntN(400)) * time.Microsecond
+			for range 1 + random.IntN(64) {
+				q.push(&Conn{account: a, cost: cost})
+				conns++
+			}
+		}
+		perWeight, served := map[*account]float64{}, map[*Conn]bool{}
+		for range 50_000 {
+			conn := q.pop()
+			perWeight[conn.account] += conn.cost.Seconds() / max(conn.account.tenant.Weight, heaviest/10)
+			served[conn] = true
+			q.push(conn)
+		}
+		for i, a := range accounts {
+			if ratio := perWeight[a] / perWeight[accounts[0]]; math.Abs(ratio-1) > 0.01 {
+				t.Errorf("seed %d: tenant %d got %.3f of the first one's time per weight", seed, i, ratio)
+			}
+		}
+		if len(served) != conns {
+			t.Errorf("seed %d: %d of %d connections had a turn", seed, len(served), conns)
+		}
+	}
+}
+
+func TestQuietTenantPassesUntilItsCreditIsUsed(t *testing.T) {
+	var q fairQueue
+	busy := &account{tenant: Tenant{Weight: 1}}
+	q.push(&Conn{account: busy, cost: Slice})
+	for range 1000 {
+		q.push(q.pop())
+	}
+	if q.pass(&Conn{account: busy}) {
+		t.Error("a connection passed those of its tenant that wait")
+	}
+	quiet := &Conn{account: &account{tenant: Tenant{Weight: 1}}, cost: Slice}
+	passed := 0
+	for passed < 100 && q.pass(quiet) {
+		passed++
+	}
+	if want := int(maxCredit/Slice) + 2; passed != want {
+		t.Errorf("got %d turns without a wait, want %d", passed, want)
+	}
+}
+
+func TestTurnsNeedSeveralTenantsAndSaturation(t *testing.T) {
+	for _, tt := range []struct {
+		neighbor   string
+		processors int
+		work       time.Duration // per millisecond
+		want       bool
+	}{
+		{"b", 1, time.Millisecond, true},
+		{"a", 1, time.Millisecond, false},
+		{"b", 1, time.Millisecond / 2, false},
+		{"b", 2, time.Millisecond, false},
+	} {
+		t.Run(fmt.Sprint(tt), func(t *testing.T) {
+			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(tt.processors))
+			cpu := NewCPU(func() {})
+			defer cpu.Wait()
+			var conn, neighbor Conn
+			cpu.Assign(&conn, Tenant{User: "a", Weight: 1})
+			cpu.Assign(&neighbor, Tenant{User: tt.neighbor, Weight: 1})
+			now, got := cpu.epoch, false
+			for range 30 {
+				now = now.Add(time.Millisecond)
+				conn.AddWork(tt.work)
+				got = cpu.Take(&conn, now, true)
+			}
+			if got != tt.want {
+				t.Errorf("got turns = %t, want %t", got, tt.want)
+			}
+			if cpu.Take(&conn, now.Add(saturatedFor), true) {
+				t.Error("turns outlast the load")
+			}
+			cpu.Assign(&neighbor, Tenant{})
+			if cpu.Take(&conn, now, true) {
+				t.Error("turns outlast the neighbor")
+			}
+		})
+	}
+}
+
+func TestEachIdleProcessorStartsATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		idle := make(chan struct{})
+		cpu := NewCPU(func() { <-idle })
+		cpu.saturatedUntil.Store(math.MaxInt64)
+		cpu.Assign(new(Conn), Tenant{User: "quiet", Weight: 1})
+		var started atomic.Int32
+		for range 100 {
+			conn := new(Conn)
+			cpu.Assign(conn, Tenant{User: "busy", Weight: 1})
+			conn.AddWork(Slice)
+			go func() {
+				cpu.Take(conn, time.Now(), true)
+				started.Add(1)
+			}()
+		}
+		synctest.Wait()
+		for _, step := range []struct {
+			otherWork time.Duration
+			want      int32
+		}{{0, 1}, {0, 1}, {50 * Slice, 50}} {
+			time.Sleep(Slice + step.otherWork)
+			idle <- struct{}{}
+			synctest.Wait()
+			if got := started.Swap(0); got != step.want {
+				t.Errorf("after %v of other work: got %d turns, want %d", step.otherWork, got, step.want)
+			}
+		}
+		close(idle)
+		cpu.Wait()
+	})
+}
