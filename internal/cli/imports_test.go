@@ -21,7 +21,8 @@ func TestTeamsShareATopic(t *testing.T) {
 	web.must("topic produce events")
 	ads.want("group describe g", `clicks +0 +1 +2 +1`)
 	ads.want("topic describe clicks", "topic clicks: 1 partition\n")
-	ads.wantError("topic produce clicks", exit.Rejected)
+	ads.wantError("topic produce clicks", exit.Rejected, "unless it is an import")
+	ads.wantError("topic delete clicks --yes", exit.Rejected, `\(an import is read-only\)\s*$`)
 	ads.want("tenant describe", `imports +clicks=web\.events`)
 	b.want("tenant export", `imports: \[.?clicks=web\.events`)
 
@@ -42,5 +43,5 @@ func TestTeamsShareATopic(t *testing.T) {
 	web.want("topic consume events", "record")
 	ads = b.as("next")
 	b.must("tenant create ads --namespace --imports clicks=web.events --client-properties DIR/next.properties")
-	ads.wantError("topic consume clicks", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED")
+	ads.wantError("topic consume clicks", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED", "for an import its owner")
 }

@@ -112,7 +112,8 @@ func (h *Handlers) checkUnsubscribed(ctx context.Context, e stored.Edit) error {
 		}
 		if found.Group != "" {
 			return stored.Invalid(stored.ConfigName(change.Name, stored.KeyImports),
-				"the name %s cannot change its meaning while group %q subscribes to it (stop the group's members first)",
+				"the name %s cannot change its meaning while group %q subscribes to it "+
+					"(stop the group's members first; one that has crashed counts until its session times out)",
 				localOf[found.Topic], kafka.TruncateName(found.Group))
 		}
 	}

@@ -70,6 +70,9 @@ func unlessNamed(message, setting, format string) string {
 }
 
 func aclRemedy(message, operations string) string {
+	if strings.Contains(message, "an import") {
+		return "" // no ACL of the reader helps
+	}
 	if strings.Contains(message, " has no permission for ") {
 		return "allow it with kaasd acl add"
 	}
@@ -105,13 +108,13 @@ func WithRemedy(err error, remedy string, codes ...*kerr.Error) error {
 // NeedsWrite names the permission that a producer lacks. One that may write to no topic gets
 // CLUSTER_AUTHORIZATION_FAILED for its producer ID.
 func NeedsWrite(err error, topic string) error {
-	remedy := fmt.Sprintf("producing requires Write on topic %s; allow it with kaasd acl add --producer", topic)
+	remedy := fmt.Sprintf("producing requires Write on topic %s; allow it with kaasd acl add --producer, unless it is an import", topic)
 	return WithRemedy(err, remedy, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
 }
 
 // NeedsRead names the permission that a consumer lacks.
 func NeedsRead(err error, topic, group string) error {
 	const remedy = "consuming requires Read on %s %s; allow it with kaasd acl add --consumer"
-	err = WithRemedy(err, fmt.Sprintf(remedy, "topic", topic), kerr.TopicAuthorizationFailed)
+	err = WithRemedy(err, fmt.Sprintf(remedy+", which for an import its owner must run", "topic", topic), kerr.TopicAuthorizationFailed)
 	return WithRemedy(err, fmt.Sprintf(remedy, "group", group), kerr.GroupAuthorizationFailed)
 }
