@@ -21,7 +21,7 @@ func TestThrottledGroupReadsEverythingAfterFailedSync(t *testing.T) {
 		return
 	}
 	n := startThinNode(t, harness.Binary(t), "xfs", "always")
-	n.outliveFailedSync(true)
+	n.outliveFailedSync(true, false)
 	n.checkAcked()
 	if t.Failed() { // the consumers would wait for the lost records
 		return

@@ -4,9 +4,11 @@ package powercut
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -96,8 +98,40 @@ func (n *thinNode) failSync(end func()) {
 	harness.Must(t, os.Remove(filler))
 }
 
+func (n *thinNode) segments() []string {
+	names, _ := filepath.Glob(filepath.Join(n.DataDir, "thin-*", "*.log")) // the pattern is valid
+	return names
+}
+
+// evictSegments does what memory pressure may do at any time.
+func (n *thinNode) evictSegments() {
+	for _, name := range n.segments() {
+		f, err := os.Open(name)
+		harness.Must(n.t, err)
+		harness.Must(n.t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+		harness.Must(n.t, f.Close())
+	}
+}
+
+// restart follows the manual. Once the pages of a failed sync are evicted, ext4 can refuse to read
+// their file until a remount. The broker must report that, and leave the file alone.
+func (n *thinNode) restart() {
+	harness.Must(n.t, n.Start())
+	isUnreadable := func(name string) bool {
+		_, err := os.ReadFile(name)
+		return errors.Is(err, unix.EIO)
+	}
+	if !slices.ContainsFunc(n.segments(), isUnreadable) {
+		return
+	}
+	harness.Must(n.t, n.WaitForOutput("input/output error"))
+	_ = n.Stop() // its exit status may report the offline partitions
+	n.volume.remount(n.t)
+	harness.Must(n.t, n.Start())
+}
+
 // outliveFailedSync fails a sync, restarts the broker, writes more, and starts it on the remounted volume.
-func (n *thinNode) outliveFailedSync(killed bool) {
+func (n *thinNode) outliveFailedSync(killed, evicted bool) {
 	t := n.t
 	n.mustProduce(thinPartitions, "first")
 	if killed {
@@ -105,7 +139,14 @@ func (n *thinNode) outliveFailedSync(killed bool) {
 	} else {
 		n.failSync(func() { _ = n.Stop() }) // its exit status reports the failure
 	}
-	harness.Must(t, n.Start())
+	if evicted {
+		n.evictSegments()
+	}
+	if evicted && n.flush != "always" {
+		// The records of the failed sync were acknowledged from memory, and are nowhere now.
+		n.acked = n.acked[:thinPartitions]
+	}
+	n.restart()
 	n.mustProduce(1000, strings.Repeat("later", 1000))
 	if killed {
 		n.Kill()
@@ -145,10 +186,10 @@ func TestFailedSyncLosesNothing(t *testing.T) {
 	binary := harness.Binary(t)
 	for _, kind := range []string{"ext4", "xfs"} {
 		for _, flush := range []string{"always", "interval"} {
-			for stop, killed := range map[string]bool{"killed": true, "stopped": false} {
+			for _, stop := range []string{"killed", "stopped", "evicted"} {
 				t.Run(kind+"/"+flush+"/"+stop, func(t *testing.T) {
 					n := startThinNode(t, binary, kind, flush)
-					n.outliveFailedSync(killed)
+					n.outliveFailedSync(stop == "killed", stop == "evicted")
 					n.checkAcked()
 					harness.Must(t, n.Stop())
 					harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
