@@ -53,6 +53,7 @@ type broker struct {
 	address       string
 	secureAddress string
 	dataDir       string
+	binary        string // empty for Kafka
 	startup       time.Duration
 	options       []kgo.Opt // connect a client for the workload
 	admin         *kadm.Client
@@ -150,7 +151,7 @@ func (e *environment) launch(b *testing.B, name string, w workload) *broker {
 	if name == "kafka" {
 		return new(*e.kafka)
 	}
-	br := &broker{name: name, address: harness.FreeAddress(), dataDir: b.TempDir()}
+	br := &broker{name: name, binary: e.binaries[name], address: harness.FreeAddress(), dataDir: b.TempDir()}
 	cmd, start := e.command(br, w), time.Now()
 	var err error
 	br.Process, err = harness.Start(cmd)

@@ -60,6 +60,9 @@ func BenchmarkCompare(b *testing.B) {
 	step(sharedBroker.name, func(b *testing.B) { r.shared = append(r.shared, runShared(b, env)) })
 	step("startup", func(b *testing.B) { r.footprints = env.measureFootprints(b) })
 	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
+	for _, w := range bystanders {
+		step(w.name, func(b *testing.B) { r.bystanders = append(r.bystanders, w.run(b, env)) })
+	}
 	for _, w := range workloads {
 		step(w.name, func(b *testing.B) { r.add(runWorkload(b, env, w)) })
 	}

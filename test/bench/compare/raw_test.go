@@ -5,17 +5,20 @@ package compare
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/codec/record"
@@ -43,6 +46,31 @@ func (br *broker) dial(timeout time.Duration) (*rawConn, error) {
 	}
 	c.ClientID = &br.clientID
 	return &rawConn{Conn: c}, nil
+}
+
+// dialAs is dial, with TLS and a login if the workload has them.
+func (t *target) dialAs(b *testing.B, env *environment, user string) *rawConn {
+	if !t.workload.secure {
+		c, err := t.dial(*length + harness.Timeout)
+		check(b, err)
+		return c
+	}
+	socket, err := tls.Dial("tcp", t.secureAddress, env.tls)
+	check(b, err)
+	check(b, socket.SetDeadline(time.Now().Add(*length+harness.Timeout)))
+	c := &rawConn{Conn: harness.NewConn(socket)}
+	mechanism := scram.Auth{User: user, Pass: user}.AsSha512Mechanism()
+	check(b, c.RoundTrip(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, &kmsg.SASLHandshakeResponse{}))
+	session, token, err := mechanism.Authenticate(b.Context(), t.secureAddress)
+	check(b, err)
+	for done := false; !done; {
+		var resp kmsg.SASLAuthenticateResponse
+		check(b, c.RoundTrip(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: token}, &resp))
+		check(b, kerr.ErrorForCode(resp.ErrorCode))
+		done, token, err = session.Challenge(resp.SASLAuthBytes)
+		check(b, err)
+	}
+	return c
 }
 
 // newBatch encodes an uncompressed batch of at most size bytes.

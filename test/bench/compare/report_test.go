@@ -22,6 +22,7 @@ import (
 type report struct {
 	brokers                      []string
 	shared, fixedRate, saturated []workloadResult
+	bystanders                   []workloadResult
 	footprints                   []footprint
 	ceilings, accuracy           [][]string // table rows
 }
@@ -158,6 +159,7 @@ func (r *report) markdown() string {
 		*rounds, *length, *rateLength, *warmup, *maxMB, *socketBuffer, *quotaWindow) +
 		fmt.Sprintf(" on %d cores (%s). Ratios are to Apache Kafka %s.\n", runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
 		sharedTable(r.shared) +
+		bystanderTable(r.bystanders) +
 		"\n![Latency against throughput](latency.svg)\n" +
 		table(rowsOf(r.fixedRate), "Workload", "Broker", "p50 ms", "p99 ms", "Range of p99", "CPU s/GB") +
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
+
+	"kaasd/test/harness"
 )
 
 // tenant is a user of the shared broker. It may use the topics and groups that begin with
@@ -27,10 +30,28 @@ type tenant struct {
 func (t tenant) prefix() string { return t.user + "." }
 func (t tenant) topic() string  { return t.prefix() + "events" }
 
-// create adds the user, its ACLs, its quotas and its topic. The quotas are well above the
+// hasNamespace is false for the brokers that lack namespaces.
+func (t tenant) hasNamespace() bool {
+	return !slices.Contains([]string{"kafka", "0.1.0", "0.2.0", "0.3.0"}, t.broker.name)
+}
+
+// local returns what the tenant's clients call one of its topics or groups.
+func (t tenant) local(name string) string {
+	if t.hasNamespace() {
+		return name
+	}
+	return t.prefix() + name
+}
+
+// create adds the namespace, the user, its ACLs, its quotas and its topic. The quotas are well above the
 // tenant's rate, so that every broker carries the same load.
 func (t tenant) create(b *testing.B) {
 	ctx, admin := b.Context(), t.broker.admin
+	if t.hasNamespace() {
+		harness.Run(b, harness.Command(t.broker.binary, "tenant", "create", t.user, "--namespace", "--access", "acl",
+			"--bootstrap-server", t.broker.address, "--client-address", "SASL_SSL://"+t.broker.secureAddress,
+			"--client-properties", filepath.Join(b.TempDir(), "client.properties")))
+	}
 	t.broker.createUser(b, t.user)
 
 	acls := kadm.NewACLs().Allow("User:" + t.user).Topics(t.prefix()).Groups(t.prefix())
@@ -57,11 +78,17 @@ func (t tenant) create(b *testing.B) {
 	check(b, err)
 }
 
+// newClient logs in as the tenant. kgo uses the first of several logins, and the broker's options
+// have that of a super user.
+func (t tenant) newClient(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat([]kgo.Opt{login(t.user)}, t.broker.options, options)...)
+}
+
 // newConsumer returns the only member of one of the tenant's groups. It waits for records
 // as long as the Java client does.
 func (t tenant) newConsumer(b *testing.B, group string, options ...kgo.Opt) *kgo.Client {
-	consumer, err := t.broker.newClient(append(options, login(t.user), kgo.ConsumeTopics(t.topic()),
-		kgo.ConsumerGroup(t.prefix()+group), kgo.FetchMaxWait(500*time.Millisecond))...)
+	consumer, err := t.newClient(append(options, kgo.ConsumeTopics(t.local("events")),
+		kgo.ConsumerGroup(t.local(group)), kgo.FetchMaxWait(500*time.Millisecond))...)
 	check(b, err)
 	return consumer
 }
@@ -81,7 +108,7 @@ func (t tenant) newClients(b *testing.B, length time.Duration) *tenantClients {
 	if t.light {
 		linger, partitioner = 0, kgo.RoundRobinPartitioner()
 	}
-	producer, err := t.broker.newClient(login(t.user), kgo.DefaultProduceTopic(t.topic()), kgo.UnknownTopicRetries(-1),
+	producer, err := t.newClient(kgo.DefaultProduceTopic(t.local("events")), kgo.UnknownTopicRetries(-1),
 		kgo.ProducerLinger(linger), kgo.RecordPartitioner(partitioner), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	check(b, err)
 	return &tenantClients{

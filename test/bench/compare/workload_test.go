@@ -28,6 +28,7 @@ type sample struct {
 	cpu      time.Duration // of the broker, without compiler; of the senders for a ceiling
 	compiler time.Duration // CPU time of the JIT compiler
 	clients  time.Duration // CPU time of the clients; only of the shared broker
+	requests [2]int64      // of each busy tenant; only of a bystander
 }
 
 func p99(latencies []time.Duration) time.Duration {
