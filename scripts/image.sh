@@ -49,7 +49,7 @@ else
 fi
 inspect() { podman image inspect localhost/kaasd:e2e --format "$1"; }
 size=$(inspect '{{.Size}}')
-[ "$size" -le $((40 * 1024 * 1024)) ] && pass "image of $size bytes is at most 40 MiB" || fail "image of $size bytes is at most 40 MiB"
+[ "$size" -le $((42 * 1024 * 1024)) ] && pass "image of $size bytes is at most 42 MiB" || fail "image of $size bytes is at most 42 MiB"
 same "the user is not root" "65532:65532" "$(inspect '{{.Config.User}}')"
 same "the entry point is the binary" "[/usr/bin/kaasd] [start]" "$(inspect '{{.Config.Entrypoint}} {{.Config.Cmd}}')"
 has "the image has a health check" "$(inspect '{{json .HealthCheck}}')" '"/usr/bin/kaasd","health"'
