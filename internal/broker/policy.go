@@ -58,7 +58,13 @@ func (b *Broker) followTenants() {
 
 // sharedLimits adds the imports from the metadata, because the policy does not follow them.
 func (b *Broker) sharedLimits(now time.Time) report.PolicyStatus {
-	status, tenants := b.quotas.PolicyStatus(now), b.metadata.Image().Tenants()
+	status := b.quotas.PolicyStatus(now)
+	select {
+	case <-b.ready:
+	default:
+		return status // the HTTP server runs before the metadata is open
+	}
+	tenants := b.metadata.Image().Tenants()
 	for i, pool := range status.Pools {
 		if t := tenants.Get(pool.Name); t != nil {
 			status.Pools[i].Imports = stored.SplitList(t.Configs[stored.KeyImports])

@@ -3,6 +3,7 @@ package broker
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
@@ -33,6 +34,9 @@ func TestPagesWhileRecovering(t *testing.T) {
 	}
 	if s := b.status(); s.ClusterID != "" || s.QuotaModel != "user" {
 		t.Errorf("status = %+v", s)
+	}
+	if pools := b.adminDeps().Policy(time.Now()).Pools; len(pools) != 0 {
+		t.Errorf("got pools %+v, want none", pools)
 	}
 	if err := b.alive(); err != nil {
 		t.Errorf("alive: %v", err)
