@@ -30,16 +30,17 @@ concurrent='^[[:space:]]*go [[:alpha:]]|\.Go\(|\.Parallel\(|AfterFunc|synctest|h
 slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$'
 
 # The race detector crashes if two threads fire timers of one synctest bubble at once
-# (golang/go#78156), so the cluster simulations run on one thread. It still finds their
-# races, and test/integration runs the same code on several threads.
-one_thread='/internal/(cluster|fault|kv|object|metadata|provision|storage/remote)(/|$)'
+# (golang/go#78156), so every package that uses synctest runs on one thread. It still finds their
+# races, and test/integration runs the same code on several threads. Its only bubble is in $releases.
+one_thread=$("$go" list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
+  awk '/testing\/synctest/ && $1 != "kaasd/test/integration" { print $1 }')
 
 # race PACKAGES FLAGS...
 race() {
   local test=("$go" test -race -short -toolexec 'env GOGC=400' -timeout 30m "${@:2}")
-  grep -E "$one_thread" <<<"$1" | xargs "${test[@]}" -cpu 1
+  grep -Fx "$one_thread" <<<"$1" | xargs "${test[@]}" -cpu 1
   # In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
-  grep -Ev "$one_thread" <<<"$1" | sort -r | xargs "${test[@]}"
+  grep -Fxv "$one_thread" <<<"$1" | sort -r | xargs "${test[@]}"
 }
 
 packages=$("$go" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | while read -r package; do
