@@ -3,10 +3,13 @@ package server
 import (
 	"bytes"
 	"context"
+	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/turns"
@@ -65,4 +68,74 @@ func TestConnectionsDoNotEnlargeATenantsPartOfTheCPU(t *testing.T) {
 	if got := 100 * ofFew.Load() / measured; got < 40 || got > 60 {
 		t.Errorf("4 of 68 connections got %d%% of the requests, want 40 to 60%%", got)
 	}
+}
+
+const turnWait = 5 * time.Millisecond
+
+// onSaturatedCPU calls f, in virtual time, with a connection that waits turnWait for each turn.
+func onSaturatedCPU(t *testing.T, f func(t *testing.T, c *conn)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		cpu := turns.NewCPU(func() { time.Sleep(turnWait) })
+		defer cpu.Wait()
+		c := &conn{server: &Server{cpu: cpu}, nc: busyWriter{}}
+		cpu.Assign(&c.turn, turns.Tenant{User: "busy", Weight: 1})
+		cpu.Assign(new(turns.Conn), turns.Tenant{User: "quiet", Weight: 1})
+		time.Sleep(10 * time.Millisecond)
+		c.turn.AddWork(10 * time.Millisecond)
+		f(t, c)
+	})
+}
+
+// busyWriter takes a quarter of a writeSlice for each write.
+type busyWriter struct{ net.Conn }
+
+func (busyWriter) Write(p []byte) (int, error) {
+	time.Sleep(writeSlice / 4)
+	return len(p), nil
+}
+
+func TestLargeResponseTakesTurnsAndPaysOnlyForItsWrites(t *testing.T) {
+	// A pipelined response is written while its connection reads, which may be waiting for a turn.
+	for alone, waits := range map[bool]time.Duration{true: 4, false: 0} {
+		onSaturatedCPU(t, func(t *testing.T, c *conn) {
+			w := responseWriter{conn: c, alone: alone}
+			start := time.Now()
+			if err := w.write(slices.Repeat(partsPayload{make([]byte, 256<<10)}, 20), false); err != nil {
+				t.Fatal(err)
+			}
+			const work = 5 * writeSlice
+			if got, want := time.Since(start), work+waits*turnWait; got != want || w.work != work {
+				t.Errorf("alone=%t: took %v and was charged %v, want %v and %v", alone, got, w.work, want, work)
+			}
+		})
+	}
+}
+
+func TestWaitForARequestsTurnIsNotCharged(t *testing.T) {
+	onSaturatedCPU(t, func(t *testing.T, c *conn) {
+		start := time.Now()
+		c.lastActive = start
+		c.awaitRequestTurn()
+		if waited, read := time.Since(start), time.Since(c.lastActive); waited != turnWait || read != 0 {
+			t.Errorf("waited %v, of which %v count as reading; want %v and none", waited, read, turnWait)
+		}
+	})
+}
+
+func TestWaitForATurnIsNoStalledResponse(t *testing.T) {
+	onSaturatedCPU(t, func(t *testing.T, c *conn) {
+		w := responseWriter{conn: c, alone: true, holdsMemory: true, left: writeStep, work: writeSlice, clock: time.Now()}
+		w.markProgress()
+		go w.awaitTurn()
+		synctest.Wait()
+		if c.writeProgress.Load() != 0 {
+			t.Error("the monitor watches a response that waits for its turn")
+		}
+		time.Sleep(turnWait)
+		synctest.Wait()
+		if got, want := c.writeProgress.Load(), time.Now().UnixNano(); got != want {
+			t.Errorf("after the wait: got progress at %d, want %d", got, want)
+		}
+	})
 }

@@ -70,7 +70,10 @@ func (w *responseWriter) awaitTurn() {
 		return
 	}
 	w.turnWork = w.work
-	w.clock = w.clock.Add(w.conn.takeTurn(time.Now(), true)) // the wait is not charged
+	// The wait is not charged, and the monitor must not take it for a client that does not read.
+	w.conn.writeProgress.Store(0)
+	w.clock = w.clock.Add(w.conn.takeTurn(time.Now(), true))
+	w.markProgress()
 }
 
 // takeTurn starts the connection's next turn, and returns how long it has waited for that.

@@ -58,7 +58,7 @@ type CPU struct {
 }
 
 // Tenant identifies the connections that share one part of the CPU. A connection with the zero
-// Tenant takes no turns.
+// Tenant takes no turns. All tenants with a ClientID divide one part among them.
 type Tenant struct {
 	Pool, User, ClientID string
 	Weight               float64 // positive
@@ -79,7 +79,7 @@ type Conn struct {
 	work    atomic.Int64  // nanoseconds since the last Take
 	cost    time.Duration // of the last turn; charged for the next one, whose cost is not known yet
 	wake    chan struct{} // made for the first wait
-	next    *Conn         // in the account's queue
+	due     time.Duration // on the scale of connQueue.served
 }
 
 // AddWork counts time that was spent on the connection.
@@ -96,7 +96,11 @@ func (c *CPU) Assign(conn *Conn, to Tenant) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	work := time.Duration(conn.work.Swap(0)) // a login, before the first tenant, is free
 	if conn.account != nil {
+		if int64(time.Since(c.epoch)) < c.saturatedUntil.Load() {
+			conn.account.unpaid = min(conn.account.unpaid+work, maxCost)
+		}
 		conn.account.conns--
 		if conn.account.conns == 0 {
 			delete(c.accounts, from)
@@ -110,7 +114,6 @@ func (c *CPU) Assign(conn *Conn, to Tenant) {
 		conn.account = c.accounts[to]
 		conn.account.conns++
 	}
-	conn.work.Store(0) // a login is not the tenant's work
 	c.several.Store(len(c.accounts) > 1)
 }
 

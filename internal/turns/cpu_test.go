@@ -45,6 +45,108 @@ func TestBusyTenantsGetTimeByWeight(t *testing.T) {
 	}
 }
 
+func TestClientIDsDivideOnePart(t *testing.T) {
+	var q fairQueue
+	pool := &Conn{account: &account{tenant: Tenant{Pool: "shop", Weight: 1}}, cost: Slice}
+	q.push(pool)
+	for i := range 40 {
+		q.push(&Conn{account: &account{tenant: Tenant{ClientID: fmt.Sprint("producer-", i), Weight: 1}}, cost: Slice})
+	}
+	for len(q.waiting) > 1+20 {
+		if q.pop() == pool {
+			q.push(pool)
+		}
+	}
+	turns := map[*Conn]float64{}
+	for range 40_000 {
+		conn := q.pop()
+		turns[conn]++
+		q.push(conn)
+	}
+	for _, a := range q.waiting {
+		want := 1000.0
+		if a == pool.account {
+			want = 20_000
+		}
+		if got := turns[a.queue.peek()]; math.Abs(got/want-1) > 0.01 {
+			t.Errorf("%+v got %g turns, want %g", a.tenant, got, want)
+		}
+	}
+}
+
+func TestHeartbeatOvertakesItsTenantsProducers(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var q connQueue
+		produce := func(conn *Conn) {
+			conn.cost = maxCost - time.Duration(random.Int64N(1+int64(seed%2)*int64(maxCost/10)))
+			q.push(conn)
+		}
+		for range 100 {
+			produce(new(Conn))
+		}
+		heartbeat := &Conn{cost: 30 * time.Microsecond}
+		for range 100 {
+			for range random.IntN(100) {
+				produce(q.pop())
+			}
+			q.push(heartbeat)
+			waited := 0
+			for ; q.peek() != heartbeat; waited++ {
+				produce(q.pop())
+			}
+			q.pop()
+			if waited > 5 {
+				t.Fatalf("seed %d: the heartbeat waited for %d of 100 producers, want at most 5", seed, waited)
+			}
+		}
+	}
+}
+
+func TestNoConnectionWaitsForMoreThanTwoRounds(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var q connQueue
+		since := map[*Conn]time.Duration{}
+		for range 2 + random.IntN(200) {
+			conn := &Conn{cost: maxCost >> random.IntN(10)}
+			since[conn] = 0
+			q.push(conn)
+		}
+		round := q.backlog
+		for q.served < 10*round {
+			conn := q.pop()
+			if waited := q.served - since[conn]; waited > 2*round {
+				t.Fatalf("seed %d: a turn of %v waited %v, and a round takes %v", seed, conn.cost, waited, round)
+			}
+			since[conn] = q.served
+			q.push(conn)
+		}
+		for conn, last := range since {
+			if q.served-last > 2*round {
+				t.Fatalf("seed %d: a turn of %v still waits", seed, conn.cost)
+			}
+		}
+	}
+}
+
+func TestTenantPaysForTheLastTurnOfAConnection(t *testing.T) {
+	for saturatedUntil, want := range map[int64]time.Duration{math.MaxInt64: Slice, 0: 0} {
+		cpu := NewCPU(func() {})
+		cpu.saturatedUntil.Store(saturatedUntil)
+		var short, long Conn
+		cpu.Assign(&short, Tenant{User: "a", Weight: 1})
+		cpu.Assign(&long, Tenant{User: "a", Weight: 1})
+		short.AddWork(Slice)
+		cpu.Assign(&short, Tenant{})
+		cpu.queue.charge(&long)
+		cpu.queue.charge(&long)
+		if got := long.account.used; got != want {
+			t.Errorf("saturated until %d: got a charge of %v, want %v", saturatedUntil, got, want)
+		}
+	}
+}
+
 func TestQuietTenantPassesUntilItsCreditIsUsed(t *testing.T) {
 	var q fairQueue
 	busy := &account{tenant: Tenant{Weight: 1}}

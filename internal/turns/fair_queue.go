@@ -10,30 +10,35 @@ const (
 	// maxCredit is how much unused time a tenant keeps. It covers a quiet tenant's burst of requests.
 	maxCredit = 2 * time.Millisecond
 
-	// maxWeightRatio bounds the effect of weights, so that a light tenant's heartbeats stay in time.
+	// maxWeightRatio bounds the effect of weights, so that a light tenant keeps a usable part.
 	maxWeightRatio = 10
+
+	// maxFactor bounds what a turn is charged, as a multiple of its cost, and so an account's debt.
+	maxFactor = 100
 )
 
 // account is a tenant's use of the CPU.
 type account struct {
-	tenant      Tenant
-	conns       int
-	used        time.Duration // on the scale of fairQueue.clock; constant while in fairQueue.waiting
-	first, last *Conn         // that wait
+	tenant Tenant
+	conns  int
+	used   time.Duration // on the scale of fairQueue.clock; constant while in fairQueue.waiting
+	unpaid time.Duration // the last turns of connections that have left
+	queue  connQueue
 }
 
-// fairQueue orders connections by start-time fair queuing: the tenant that has used the least time
-// for its weight is next, and each tenant's connections keep their order.
+// fairQueue orders tenants by start-time fair queuing: the one that has used the least time for its
+// weight is next.
 type fairQueue struct {
-	waiting  []*account    // by descending use, so the next one is last
-	clock    time.Duration // the highest use with which a tenant has left the queue
-	heaviest float64       // the highest weight since the queue was last empty
+	waiting   []*account    // by descending use, so the next one is last
+	clientIDs int           // how many of them have a Tenant.ClientID
+	clock     time.Duration // the highest use with which a tenant has left the queue
+	heaviest  float64       // the highest weight since the queue was last empty
 }
 
 // pass charges conn for a turn without a wait, unless its tenant waits or is ahead of the others.
 func (q *fairQueue) pass(conn *Conn) bool {
 	a := conn.account
-	if a.first != nil || a.used > q.clock+Slice {
+	if a.queue.len() > 0 || a.used > q.clock+Slice {
 		return false
 	}
 	q.limitCredit(a)
@@ -43,16 +48,17 @@ func (q *fairQueue) pass(conn *Conn) bool {
 
 func (q *fairQueue) push(conn *Conn) {
 	a := conn.account
-	if a.first != nil {
-		a.last.next = conn
-		a.last = conn
+	a.queue.push(conn)
+	if a.queue.len() > 1 {
 		return
 	}
 	if len(q.waiting) == 0 {
 		q.heaviest = 0
 	}
 	q.heaviest = max(q.heaviest, a.tenant.Weight)
-	a.first, a.last = conn, conn
+	if a.tenant.ClientID != "" {
+		q.clientIDs++
+	}
 	q.limitCredit(a)
 	q.insert(a)
 }
@@ -62,22 +68,20 @@ func (q *fairQueue) peek() *Conn {
 	if len(q.waiting) == 0 {
 		return nil
 	}
-	return q.waiting[len(q.waiting)-1].first
+	return q.waiting[len(q.waiting)-1].queue.peek()
 }
 
 // pop removes and charges the next connection. There must be one.
 func (q *fairQueue) pop() *Conn {
-	conn := q.peek()
-	a := conn.account
+	a := q.waiting[len(q.waiting)-1]
+	conn := a.queue.pop()
 	q.waiting = slices.Delete(q.waiting, len(q.waiting)-1, len(q.waiting))
 	q.clock = max(q.clock, a.used)
 	q.charge(conn)
-	a.first = conn.next
-	conn.next = nil
-	if a.first == nil {
-		a.last = nil
-	} else {
+	if a.queue.len() > 0 {
 		q.insert(a)
+	} else if a.tenant.ClientID != "" {
+		q.clientIDs--
 	}
 	return conn
 }
@@ -90,6 +94,11 @@ func (q *fairQueue) insert(a *account) {
 func (q *fairQueue) limitCredit(a *account) { a.used = max(a.used, q.clock-maxCredit) }
 
 func (q *fairQueue) charge(conn *Conn) {
-	factor := min(max(q.heaviest/conn.account.tenant.Weight, 1), maxWeightRatio)
-	conn.account.used += time.Duration(float64(conn.cost) * factor)
+	a := conn.account
+	factor := min(max(q.heaviest/a.tenant.Weight, 1), maxWeightRatio)
+	if a.tenant.ClientID != "" {
+		factor = min(factor*float64(max(q.clientIDs, 1)), maxFactor)
+	}
+	a.used += time.Duration(float64(conn.cost+a.unpaid) * factor)
+	a.unpaid = 0
 }
