@@ -87,7 +87,7 @@ func ParseBurst(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// ParseWeight parses a pool's weight in the broker total.
+// ParseWeight parses a pool's weight.
 func ParseWeight(text string) (float64, error) {
 	v, err := ParsePositive(text, "")
 	if err == nil && (v < minWeight || v > maxWeight) {

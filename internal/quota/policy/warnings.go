@@ -43,7 +43,7 @@ func (p *Policy) Warnings() (warnings []string) {
 			warn("%s: burst has no effect without produce or fetch", where)
 		}
 		if pool.Weight != 1 && p.Broker == (Budget{}) {
-			warn("%s: weight has no effect without a broker total", where)
+			warn("%s: without a broker total, weight divides only a saturated CPU", where)
 		}
 	}
 	for _, topic := range p.Topics {
