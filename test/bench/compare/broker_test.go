@@ -53,7 +53,7 @@ type broker struct {
 	address       string
 	secureAddress string
 	dataDir       string
-	binary        string // empty for Kafka
+	cli           string // the current kaasd, which has flags that releases lack; empty for Kafka
 	startup       time.Duration
 	options       []kgo.Opt // connect a client for the workload
 	admin         *kadm.Client
@@ -62,7 +62,7 @@ type broker struct {
 func newEnvironment(b *testing.B, brokers []string) *environment {
 	dir, ca := b.TempDir(), certificatetest.NewAuthority(b, identity)
 	e := &environment{
-		brokers: brokers, binaries: map[string]string{}, tls: &tls.Config{RootCAs: certificatetest.Pool(ca)},
+		brokers: brokers, binaries: map[string]string{"kaasd": harness.Binary(b)}, tls: &tls.Config{RootCAs: certificatetest.Pool(ca)},
 		keyStore: filepath.Join(dir, "server.pem"), policyFile: filepath.Join(dir, "policy.yaml"),
 	}
 	pair := ca.Issue(b, pkix.Name{CommonName: "broker"}, nil)
@@ -70,8 +70,7 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 	check(b, os.WriteFile(e.policyFile, []byte(policy), 0o600))
 	for _, name := range brokers {
 		switch name {
-		case "kaasd":
-			e.binaries[name] = harness.Binary(b)
+		case "kaasd": // its commands also set up the releases
 		case "baseline":
 			e.binaries[name] = *baseline
 		case "kfake":
@@ -151,7 +150,7 @@ func (e *environment) launch(b *testing.B, name string, w workload) *broker {
 	if name == "kafka" {
 		return new(*e.kafka)
 	}
-	br := &broker{name: name, binary: e.binaries[name], address: harness.FreeAddress(), dataDir: b.TempDir()}
+	br := &broker{name: name, cli: e.binaries["kaasd"], address: harness.FreeAddress(), dataDir: b.TempDir()}
 	cmd, start := e.command(br, w), time.Now()
 	var err error
 	br.Process, err = harness.Start(cmd)

@@ -48,7 +48,7 @@ func (t tenant) local(name string) string {
 func (t tenant) create(b *testing.B) {
 	ctx, admin := b.Context(), t.broker.admin
 	if t.hasNamespace() {
-		harness.Run(b, harness.Command(t.broker.binary, "tenant", "create", t.user, "--namespace", "--access", "acl",
+		harness.Run(b, harness.Command(t.broker.cli, "tenant", "create", t.user, "--namespace", "--access", "acl",
 			"--bootstrap-server", t.broker.address, "--client-address", "SASL_SSL://"+t.broker.secureAddress,
 			"--client-properties", filepath.Join(b.TempDir(), "client.properties")))
 	}
