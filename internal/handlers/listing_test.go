@@ -88,7 +88,7 @@ func TestListingsDoNotGrowWithOtherNamespaces(t *testing.T) {
 		if diff := cmp.Diff(resp, responses[key]); diff != "" || !strings.Contains(string(text), "item1") {
 			t.Errorf("%s: got %s, want the member's items (-got +want):\n%s", name, text, diff)
 		}
-		if bytes > alone[key]+512 {
+		if bytes > alone[key]+512 && !raceEnabled { // sync.Pool drops items under the race detector
 			t.Errorf("%s allocates %d bytes beside other namespaces, and %d alone", name, bytes, alone[key])
 		}
 	}
