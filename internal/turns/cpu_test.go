@@ -74,6 +74,26 @@ func TestClientIDsDivideOnePart(t *testing.T) {
 	}
 }
 
+func TestEachOfManyClientIDsGetsAHundredth(t *testing.T) {
+	var q fairQueue
+	pool := &Conn{account: &account{tenant: Tenant{Pool: "shop", Weight: 1}}, cost: Slice}
+	q.push(pool)
+	for i := range 300 {
+		q.push(&Conn{account: &account{tenant: Tenant{ClientID: fmt.Sprint("producer-", i), Weight: 1}}, cost: Slice})
+	}
+	turns := map[*account]int{}
+	for turns[pool.account] < 10_000 {
+		conn := q.pop()
+		turns[conn.account]++
+		q.push(conn)
+	}
+	for _, a := range q.waiting {
+		if a != pool.account && turns[a] != 100 {
+			t.Fatalf("%s got %d turns beside the pool's 10,000, want 100", a.tenant.ClientID, turns[a])
+		}
+	}
+}
+
 func TestHeartbeatOvertakesItsTenantsProducers(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
