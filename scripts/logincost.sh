@@ -1,12 +1,13 @@
 #!/bin/bash
 # The processor time that a SCRAM-SHA-512 log-in costs the broker with all its
-# requests, above that of a connection on which nothing is said: 0.2 ms at the most.
+# requests, above that of a connection on which nothing is said: at most 1.5 times
+# that of three ApiVersions requests.
 . "$(dirname "$0")/lib.sh"
 cd "$root" || exit 1
 go build -o "$work/flood" ./test/stress/flood || exit 1
 if "$work/flood" cost --kaasd "$kaasd" 2>"$work/faults"; then
-  pass "a log-in costs the broker 0.2 ms at the most"
+  pass "a login costs the broker at most 1.5 times three ApiVersions requests"
 else
-  fail "a log-in costs the broker 0.2 ms at the most" "$(cat "$work/faults")"
+  fail "a login costs the broker at most 1.5 times three ApiVersions requests" "$(cat "$work/faults")"
 fi
 total

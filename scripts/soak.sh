@@ -13,9 +13,9 @@ length=${SOAK:-1} logs=dist/soak
 unset SOAK # each part says whether it wants the long variants of its tests
 
 # These mostly wait, so they share the machine. The longest come first.
-shared='cluster-clients matrix namespace-clients old-tools hosts rates differential docker systemd power-cuts kills'
+shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd power-cuts kills'
 # These need every core, or measure time.
-alone='tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
+alone='rates tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
 rate_seconds=10 kills=20 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'

@@ -33,15 +33,15 @@ type workload struct {
 }
 
 // cost prints the broker's CPU time per connection for each workload, one line per
-// round. It fails if the median cost of a SCRAM login, excluding the connection itself,
-// exceeds --allowed.
+// round. It fails if a SCRAM login costs more than --allowed times three ApiVersions
+// requests, which take as many round trips. Both exclude the connection itself.
 func cost(args []string) error {
 	flags := flag.NewFlagSet("flood cost", flag.ContinueOnError)
 	binary := flags.String("kaasd", "dist/kaasd", "kaasd `binary` to test")
 	times := flags.Int("times", 2000, "connections per workload and round")
 	rounds := flags.Int("rounds", 5, "number of rounds")
 	concurrency := flags.Int("at-once", 8, "number of concurrent clients")
-	allowed := flags.Duration("allowed", 200*time.Microsecond, "maximum broker CPU time per login")
+	allowed := flags.Float64("allowed", 1.5, "maximum median `ratio` of a login's CPU time to that of three ApiVersions requests")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func cost(args []string) error {
 	if err != nil {
 		return err
 	}
-	var loginCosts []time.Duration
+	var ratios []float64
 	for range *rounds {
 		var each []time.Duration
 		for _, v := range workloads {
@@ -70,18 +70,19 @@ func cost(args []string) error {
 			each = append(each, d)
 			fmt.Printf("%s %v, ", v.name, d.Round(time.Microsecond))
 		}
-		login := each[len(each)-1] - each[0]
-		fmt.Printf("login alone %v\n", login.Round(time.Microsecond))
-		loginCosts = append(loginCosts, login)
+		versions, login := each[1]-each[0], each[2]-each[0]
+		ratio := float64(login) / float64(versions)
+		fmt.Printf("login alone %v (%.2fx)\n", login.Round(time.Microsecond), ratio)
+		ratios = append(ratios, ratio)
 	}
-	slices.Sort(loginCosts)
-	if median := loginCosts[len(loginCosts)/2]; median > *allowed {
-		return fmt.Errorf("broker CPU time per login is %v, want at most %v", median, *allowed)
+	slices.Sort(ratios)
+	if median := ratios[len(ratios)/2]; median > *allowed {
+		return fmt.Errorf("a login costs %.2f times three ApiVersions requests, want at most %g", median, *allowed)
 	}
 	return broker.stop()
 }
 
-// workloads returns the idle baseline first and the login workload last.
+// workloads returns an idle connection, three ApiVersions requests and a login, in that order.
 func (t *target) workloads() ([]workload, error) {
 	handshake, err := encode(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: mechanism.String()})
 	if err != nil {
