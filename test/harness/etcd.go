@@ -114,7 +114,7 @@ func (m *EtcdMember) Start() error {
 	if err != nil {
 		return fmt.Errorf("%w (run scripts/install-stores.sh)", err)
 	}
-	listenErr := p.WaitUntil(func() bool { return isListening(m.Address) })
+	listenErr := p.WaitUntil(func() bool { return IsListening(m.Address) })
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{m.URL()}, Logger: zap.NewNop()})
 	if err := errors.Join(listenErr, err); err != nil {
 		p.Kill()

@@ -131,7 +131,7 @@ func (m *MinIO) Start() error {
 	if err != nil {
 		return fmt.Errorf("%w (run scripts/install-stores.sh)", err)
 	}
-	if err := p.WaitUntil(func() bool { return isListening(m.Address) && m.ensureBucket() }); err != nil {
+	if err := p.WaitUntil(func() bool { return IsListening(m.Address) && m.ensureBucket() }); err != nil {
 		p.Kill()
 		return err
 	}

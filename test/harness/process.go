@@ -142,7 +142,8 @@ func FreeAddress() string {
 	return address
 }
 
-func isListening(address string) bool {
+// IsListening reports whether address accepts a TCP connection.
+func IsListening(address string) bool {
 	conn, err := net.Dial("tcp", address)
 	if err == nil {
 		conn.Close()

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"net"
 	"path/filepath"
 	"testing"
 
@@ -86,9 +85,6 @@ func (p *program) startExporter(login string) string {
 	process, err := harness.Start(p.command("tenant", "metrics", "--listen", address, "--interval", "1s", "--command-config", login))
 	noErrors(p.t, err)
 	p.t.Cleanup(process.Kill)
-	noErrors(p.t, process.WaitUntil(func() bool {
-		conn, err := net.Dial("tcp", address)
-		return err == nil && conn.Close() == nil
-	}))
+	noErrors(p.t, process.WaitUntil(func() bool { return harness.IsListening(address) }))
 	return address
 }
