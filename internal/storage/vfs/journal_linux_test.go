@@ -162,7 +162,7 @@ func TestJournalChecksTheTypeOfTheFileSystem(t *testing.T) {
 	if j.Covers(files[0]) {
 		t.Error("a file with the same device and another type is covered")
 	}
-	marker, err := os.Open("/proc/self/stat")
+	marker, err := os.Open("/proc/version") // an emulator replaces some files of /proc/self
 	must(t, err)
 	defer marker.Close()
 	if err := (&osJournal{marker: marker}).probe(); err == nil || !strings.Contains(err.Error(), "type 0x9fa0") {
