@@ -13,8 +13,9 @@ set -uo pipefail
 cd "$(dirname "$0")/.."
 if [[ ${1:-} == --keep ]]; then exec go run ./scripts/corpus "${@:2}"; fi
 time=${1:-30s} only=${2:-.}
-out=$(mktemp) code=0 targets=0 tried=0 spent=0
-trap 'rm -f "$out"' EXIT
+out=$(mktemp) code=0 targets=0 tried=0 spent=0 built=
+binary=$(mktemp) cache=$(go env GOCACHE)/fuzz/$(go list -m)
+trap 'rm -f "$out" "$binary"' EXIT
 TIMEFORMAT='%U %S'
 # Go 1.26 can report the end of -fuzztime as a failure (go.dev/issue/75804). A target's
 # own error has a file name in front, and a finding that was cut short shows as minimizing.
@@ -23,8 +24,11 @@ printf '%-28s %-24s %12s %8s %8s\n' package target executions 'CPU min' 'new'
 for file in $(grep -rlE '^func Fuzz' --include='*_test.go' . | sort); do
   dir=$(dirname "$file")
   for target in $(grep -oE '^func Fuzz[A-Za-z0-9_]*' "$file" | sed 's/^func //' | grep -E -- "$only"); do
-    go test -run '^$' -fuzz "^$target\$" -fuzztime 1x "$dir" >/dev/null 2>&1 # builds it
-    cpu=$({ time go test -run '^$' -fuzz "^$target\$" -fuzztime "$time" -fuzzminimizetime 1s "$dir" >"$out" 2>&1 || echo "failed" >>"$out"; } 2>&1)
+    # A link can take longer than the fuzzing, so the targets of a package share one binary.
+    if [ "$built" != "$dir" ]; then go test -c -fuzz . -o "$binary" "$dir" || exit 1; fi
+    built=$dir
+    fuzz=("$binary" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$time" -test.fuzzminimizetime 1s -test.fuzzcachedir "$cache/$dir")
+    cpu=$(cd "$dir" && { time "${fuzz[@]}" >"$out" 2>&1 || echo "failed" >>"$out"; } 2>&1)
     execs=$(grep -oE 'execs: [0-9]+' "$out" | tail -1 | cut -d' ' -f2)
     new=$(grep -oE 'new interesting: [0-9]+' "$out" | tail -1 | cut -d' ' -f3)
     minutes=$(awk '{ printf "%.2f", ($1 + $2) / 60 }' <<<"$cpu")
