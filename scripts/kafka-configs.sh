@@ -121,16 +121,16 @@ refused() { # refused NAME PATTERN ARGS...
 # probe: an authenticated user at 10 MB/s produces as fast as it can. What
 # counts are charged bytes, from when every connection was throttled once.
 probe() {
-  local limit=10000000 connections=4 batch=16384 version out
-  single_node || connections=32 batch=262144 # requests wait for uploads, so the limit needs more in flight
+  local limit=10000000 connections=4 version out
+  single_node || connections=32 # requests wait for uploads, so the limit needs more in flight
   start_broker --credentials-file "$work/credentials.json"
   configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
   hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \
     --mechanism PLAIN --mode produce --topic probe --connections $connections --limit $limit
-  configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # less than any machine produces
+  configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # each record exceeds the burst
   for version in $kafka_versions; do
-    out=$(tool $version producer-perf --topic probe --num-records 4000 --record-size 1000 --throughput -1 --print-metrics \
-      --producer-props bootstrap.servers="$sasl" batch.size=$batch --producer.config "$(client alice)" 2>&1)
+    out=$(tool $version producer-perf --topic probe --num-records 3 --record-size 1040000 --throughput -1 --print-metrics \
+      --producer-props bootstrap.servers="$sasl" --producer.config "$(client alice)" 2>&1)
     local throttle
     throttle=$(sed -nE 's/^producer-metrics:produce-throttle-time-max:.*: *([0-9.]+).*$/\1/p' <<<"$out" | head -1)
     if [ -n "$throttle" ] && python3 -c "import sys; sys.exit(not float('$throttle') > 0)"; then

@@ -14,17 +14,18 @@ printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
 start_broker --quota-model kafka --quota-window-num 2 --credentials-file "$work/credentials.json"
 one_jvm "$version"
 
-# produce CLIENT: 200 kB as user CLIENT with client-id CLIENT-app. Prints the
+# produce CLIENT: 220 kB as user CLIENT with client-id CLIENT-app. Prints the
 # longest throttle that it knows of in ms; kcat knows of none.
+# Each record exceeds the burst, so that a slow client is throttled too.
 produce() {
   case $1 in
-    kcat) head -c 200000 /dev/zero | tr '\0' x | fold -w 1000 | timeout 30 kcat -b "$sasl" -P -t "$1" -X client.id="$1-app" -X linger.ms=5 -X batch.size=32768 \
+    kcat) head -c 220000 /dev/zero | tr '\0' x | fold -w 110000 | timeout 30 kcat -b "$sasl" -P -t "$1" -X client.id="$1-app" -X linger.ms=5 -X batch.size=32768 \
       -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username="$1" -X sasl.password=secret && echo unknown ;;
     librdkafka) timeout 30 "$python" "$root/scripts/tools/produce.py" confluent "$sasl" "$1" secret "$1" ;;
     python3) timeout 30 "$python" "$root/scripts/tools/produce.py" kafka "$sasl" "$1" secret "$1" ;;
     python2) PYTHONPATH=$cache/kafka-python-2 timeout 30 "$python" "$root/scripts/tools/produce.py" kafka "$sasl" "$1" secret "$1" ;;
-    kgo) timeout 30 "$work/kgoproduce" --bootstrap-server "$sasl" --user "$1" --password secret --client-id "$1-app" --topic "$1" ;;
-    java) quick producer-perf --topic "$1" --num-records 200 --record-size 1000 --throughput -1 --print-metrics --producer.config "$work/java.properties" \
+    kgo) timeout 30 "$work/kgoproduce" --bootstrap-server "$sasl" --user "$1" --password secret --client-id "$1-app" --topic "$1" --records 2 --bytes 110000 ;;
+    java) quick producer-perf --topic "$1" --num-records 2 --record-size 110000 --throughput -1 --print-metrics --producer.config "$work/java.properties" \
       --producer-props bootstrap.servers="$sasl" client.id="$1-app" batch.size=32768 linger.ms=5 |
       sed -nE 's/^producer-metrics:produce-throttle-time-max:.*: *([0-9]+).*$/\1/p' ;;
   esac

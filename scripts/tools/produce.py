@@ -1,4 +1,4 @@
-"""Produces 200 records of 1000 bytes with a Python client as one user and
+"""Produces 2 records of 110,000 bytes with a Python client as one user and
 client-id (USER-app), and prints the longest throttle that the client was told of,
 in milliseconds:
 
@@ -7,7 +7,7 @@ in milliseconds:
 import sys
 
 library, broker, user, password, topic = sys.argv[1:]
-value, records, batch = b"x" * 1000, 200, 32 << 10
+value, records, batch = b"x" * 110000, 2, 32 << 10
 
 
 def confluent():
