@@ -17,7 +17,10 @@ repetitive='^Test(AlterAtRequestSizeLimit|AlterValueCountLimit|CompressionBombs|
 repetitive+='|LeakedCoordinatorState|StateAboveItsBudget|ListOffsetsStreams|ImportOfReleased|Fairness$|PlanOfTheMost'
 repetitive+='|PlanThatRunsOut|IdleConnectionsUseLittle|ReconnectBurst|BadBlockKeeps|CrashDuringStartup|LiveStateIsSnap'
 repetitive+='|LogStaysSmall|OddBrokerDeletesNothingWhile|AbsentBrokersAre|CheckpointAge|ProgressUnderAClusterBudget'
-repetitive+='|ClusterBudgetIsDivided|RateHoldsForNewAndOld|TenantReachesOnly|NamespaceIsLikeAPrivate)'
+repetitive+='|ClusterBudgetIsDivided|RateHoldsForNewAndOld|TenantReachesOnly|NamespaceIsLikeAPrivate'
+repetitive+='|SlowCheckpointsPace|CrashAtEachStep|BusyNetworkIsEvicted|AbortsBoundActiveSegment|FlinkSinkRecoversAtAFull'
+repetitive+='|MemberReadsWhatIsGranted|FetchRate$|ProduceRate$|ManyLightProducers|CompressedFlood|TooLargeFile|LookupsByTimeAreLimited'
+repetitive+='|SessionAgreesWithFull|ClusterBudgetHoldsWithLarge|ClientIDsUnderADefaultAreBounded|RecordedExchanges)'
 
 # The tests of these packages run on one goroutine, so they cannot race.
 sequential='^kaasd/(scripts/.*|internal(/(bytesize|cli/(clientquota|exit|output|quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
