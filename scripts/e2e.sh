@@ -9,6 +9,9 @@ cd "$(dirname "$0")/.." || exit 1
 scripts/install.sh && scripts/clients/build.sh || exit 1
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
+# Most checks start Python. A version manager's wrapper takes longer than the interpreter.
+mkdir "$logs/bin" && ln -s "$(python3 -c 'import sys; print(sys.executable)')" "$logs/bin/python3" || exit 1
+PATH=$logs/bin:$PATH
 
 run_suite() {
   local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"

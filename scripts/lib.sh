@@ -171,6 +171,7 @@ one_jvm() {
   java "${java_options[@]}" -cp "$cache/kafka-$1/*" "$root/scripts/tools/CommandLines.java" <"$work/argv" >"$work/answers" 2>"$work/jvm.log" &
   jvm_pid=$! jvm_version=$1
   exec 7>"$work/argv" 8<"$work/answers"
+  quick topics --version >/dev/null # so that no timed check includes the start of the JVM
 }
 end_jvm() {
   [ -n "$jvm_pid" ] || return 0

@@ -19,12 +19,12 @@ check() {
   judge $how "$name" "$pattern" $? $((SECONDS - began)) "$1" "$out"
 }
 # piped NAME PATTERN TOOL ARGS...: in a JVM of its own, which has a standard input
-# and ends as the tool means to.
+# and ends as the tool means to. Its start depends on the machine, so only the timeout of `tool` applies.
 piped() {
-  local name="$v: $1" pattern=$2 began=$SECONDS out
+  local name="$v: $1" pattern=$2 out
   shift 2
   out=$(tool "$v" "$@" 2>&1)
-  judge works "$name" "$pattern" $? $((SECONDS - began)) "$1" "$out"
+  judge works "$name" "$pattern" $? 0 "$1" "$out"
 }
 judge() { # judge HOW NAME PATTERN CODE SECONDS TOOL TEXT
   echo "$6 $1" >>"$work/seen"
