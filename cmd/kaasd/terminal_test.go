@@ -3,7 +3,9 @@ package main
 import (
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -21,9 +23,11 @@ import (
 //	send TEXT         type TEXT
 //	wait-mode         wait until the command has changed the terminal mode
 //	interrupt         send SIGINT
+//	hang-up           send SIGHUP
 //	wait-exit CODE    check the exit code, and that the terminal mode is restored
 var terminalCommands = commands{
-	"spawn": spawn, "expect": expect, "reject": reject, "send": send, "wait-mode": waitMode, "interrupt": interrupt, "wait-exit": waitExit,
+	"spawn": spawn, "expect": expect, "reject": reject, "send": send, "wait-mode": waitMode,
+	"interrupt": interrupt, "hang-up": hangUp, "wait-exit": waitExit,
 }
 
 var unescape = strings.NewReplacer(`\r`, "\r", `\n`, "\n", `\e`, "\x1b", `\x03`, "\x03").Replace
@@ -43,14 +47,25 @@ func (t *terminal) mode(ts *testscript.TestScript) term.State {
 	return *mode
 }
 
+// catchIgnoredSignals gives commands the same signals however the test was started. A child
+// inherits that a signal is ignored, but not that it is caught.
+var catchIgnoredSignals = sync.OnceFunc(func() {
+	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGHUP} {
+		if signal.Ignored(s) {
+			signal.Notify(make(chan os.Signal, 1), s)
+		}
+	}
+})
+
 func spawn(ts *testscript.TestScript, _ bool, args []string) {
+	catchIgnoredSignals()
 	master, tty, err := pty.Open()
 	ts.Check(err)
 	ts.Defer(func() { tty.Close(); master.Close() })
 	ts.Check(pty.Setsize(tty, &pty.Winsize{Rows: 12, Cols: 100}))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = ts.Getenv("WORK"), []string{"KAASD_BOOTSTRAP_SERVER=" + ts.Getenv("KAASD_BOOTSTRAP_SERVER")}
-	cmd.Env = append(cmd.Env, "HOME="+ts.Getenv("HOME"))
+	cmd.Env = append(cmd.Env, "HOME="+ts.Getenv("HOME"), "PATH="+ts.Getenv("PATH"))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	t := &terminal{cmd: cmd, master: master, tty: tty, chunks: make(chan string, 4096)}
@@ -109,9 +124,18 @@ func interrupt(ts *testscript.TestScript, _ bool, _ []string) {
 	ts.Check(state(ts).terminal.cmd.Process.Signal(os.Interrupt))
 }
 
+func hangUp(ts *testscript.TestScript, _ bool, _ []string) {
+	ts.Check(state(ts).terminal.cmd.Process.Signal(syscall.SIGHUP))
+}
+
 func waitExit(ts *testscript.TestScript, _ bool, args []string) {
 	t := state(ts).terminal
-	checkExitCode(ts, t.cmd.Wait(), args)
+	deadline := time.AfterFunc(outputTimeout, func() { _ = t.cmd.Process.Kill() })
+	err := t.cmd.Wait()
+	if inTime := deadline.Stop(); !inTime {
+		ts.Fatalf("the command did not exit within %v", outputTimeout)
+	}
+	checkExitCode(ts, err, args)
 	if got := t.mode(ts); got != t.initialMode {
 		ts.Fatalf("got terminal mode %+v, want %+v", got, t.initialMode)
 	}

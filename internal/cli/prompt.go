@@ -71,25 +71,29 @@ func (a *app) askSecret(prompt string) (string, error) {
 	return string(line), nil
 }
 
-// readWithoutEcho reads a line. If a signal arrives, it turns the echo back on
-// before it lets the signal terminate the process.
+// readWithoutEcho reads a line. If a signal arrives, it turns the echo back on and ends the
+// process, also if the process has inherited that the signal is ignored.
 func readWithoutEcho(in *os.File) ([]byte, error) {
 	fd := int(in.Fd())
 	saved, err := term.GetState(fd)
 	if err != nil {
 		return nil, err
 	}
-	signals, done := make(chan os.Signal, 1), make(chan struct{})
+	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer signal.Stop(signals)
-	defer close(done)
+	var line []byte
+	done := make(chan struct{})
 	go func() {
-		select {
-		case s := <-signals:
-			_ = term.Restore(fd, saved)
-			endBySignal(s.(syscall.Signal))
-		case <-done:
-		}
+		defer close(done)
+		line, err = term.ReadPassword(fd)
 	}()
-	return term.ReadPassword(fd)
+	select {
+	case s := <-signals:
+		_ = term.Restore(fd, saved)
+		// The read cannot be canceled, and what is typed from now on is visible.
+		os.Exit(endBySignal(s.(syscall.Signal)))
+	case <-done:
+	}
+	return line, err
 }

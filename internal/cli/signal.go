@@ -8,6 +8,13 @@ import (
 	"time"
 )
 
+// ignoredAtStart tells which signals the parent process left ignored, as a script does for its
+// background jobs and nohup does. Package signal forgets that at the first Notify.
+var ignoredAtStart = map[syscall.Signal]bool{
+	syscall.SIGINT: signal.Ignored(syscall.SIGINT),
+	syscall.SIGHUP: signal.Ignored(syscall.SIGHUP),
+}
+
 // caughtSignal is the cause of an interruptible context that has ended.
 type caughtSignal struct{ syscall.Signal }
 
@@ -19,24 +26,33 @@ func (caughtSignal) Is(target error) bool { return target == context.Canceled }
 // interruptible returns a context that ends at SIGINT or SIGTERM. A second signal ends the
 // process, which may be blocked in a write or waiting for a response.
 func interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
+	running, stop := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(running)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
 		defer signal.Stop(signals)
-		select {
-		case s := <-signals:
-			cancel(caughtSignal{s.(syscall.Signal)})
-		case <-ctx.Done():
+		for {
+			select {
+			case s := <-signals:
+				if ctx.Err() != nil {
+					os.Exit(endBySignal(s.(syscall.Signal)))
+				}
+				cancel(caughtSignal{s.(syscall.Signal)})
+			case <-running.Done():
+				return
+			}
 		}
 	}()
-	return ctx, func() { cancel(nil) }
+	return ctx, stop
 }
 
 // endBySignal ends the process as if s had not been caught, because shells and scripts tell that
-// from a failure. It returns a shell's code for s if the process survives, as PID 1 does.
+// from a failure. It returns a shell's code for s if the process survives, as PID 1 does and one
+// that ignores s. The caller must then exit with that code.
 func endBySignal(s syscall.Signal) int {
-	if s != syscall.SIGPIPE { // Go ignores it unless a write causes it
+	ignored := ignoredAtStart[s] || s == syscall.SIGPIPE // Go ignores SIGPIPE unless a write causes it
+	if !ignored {
 		signal.Reset(s)
 		_ = syscall.Kill(os.Getpid(), s)
 		time.Sleep(time.Second) // another thread may receive it
