@@ -151,6 +151,7 @@ func (b *Broker) openServer(ctx context.Context) error {
 	o := b.cfg.Network.Options
 	o.Listeners, o.Admitter = b.cfg.Listeners, admitter{b.quotas}
 	o.ContainerHost = b.cfg.ContainerHost
+	o.NoTurns = !b.cfg.Turns.CPU()
 	if b.advertised != nil {
 		o.Advertise = b.advertised.advertise
 	}

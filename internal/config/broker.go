@@ -83,6 +83,8 @@ type Broker struct {
 	CredentialsRequiredFor []string
 	// TenantsFile declares stored tenants. It is optional and reloaded on change (tenants.file).
 	TenantsFile string
+	// Turns is where tenants take turns (tenants.turns).
+	Turns Turns
 
 	TLS     TLS
 	Access  Access
@@ -199,6 +201,15 @@ type Quota struct {
 	quota.Options
 }
 
+// Turns is a value of tenants.turns: all, cpu, disk or none.
+type Turns string
+
+// CPU reports whether tenants take turns on the CPU.
+func (t Turns) CPU() bool { return t == "all" || t == "cpu" }
+
+// Disk reports whether tenants take turns at the disk or, in a cluster, at the uploads.
+func (t Turns) Disk() bool { return t == "all" || t == "disk" }
+
 // The values of quota.model.
 const (
 	UserModel  = "user"
@@ -227,6 +238,7 @@ func Default() Broker {
 		Quota:           Quota{Model: UserModel, Scope: brokerScope, Windows: model.DefaultWindows(), Options: quota.DefaultOptions()},
 		Cluster:         defaultCluster(),
 		Properties:      map[string]string{},
+		Turns:           "all",
 		LogLevel:        "info",
 		ShutdownTimeout: 30 * time.Second,
 	}

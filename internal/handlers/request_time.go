@@ -39,6 +39,19 @@ func (s *session) Tenant() turns.Tenant {
 	return t
 }
 
+// BeginWait shows the connection's tenant and client as waiting. Any goroutine may call end, once.
+func (s *session) BeginWait(cause turns.Cause) (end func()) {
+	ofTenant := s.holding.Load().BeginWait(cause)
+	if s.client == nil {
+		return ofTenant.End
+	}
+	ofClient := s.client.BeginWait(cause)
+	return func() {
+		ofTenant.End()
+		ofClient.End()
+	}
+}
+
 // decoderWaiter is a call whose batch waits for a decoder.
 type decoderWaiter call
 

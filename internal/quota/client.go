@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
 	holdings "kaasd/internal/tenant"
+	"kaasd/internal/turns"
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for
@@ -73,6 +74,9 @@ func (c *Client) CountRequest() error {
 
 // NoteRejection makes the reports show the client as rejected.
 func (c *Client) NoteRejection(r usage.Rejection) { c.record.Rejection.Set(r) }
+
+// BeginWait shows the client as waiting, but not as throttled, until End is called on the result.
+func (c *Client) BeginWait(cause turns.Cause) turns.Wait { return c.record.Waits.Begin(cause) }
 
 // Charge takes n units from the balance, which may become negative, and returns the
 // throttle that repays the whole debt. Bytes are also charged to the client's pool and

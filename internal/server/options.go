@@ -37,6 +37,8 @@ type Options struct {
 
 	MaxPipelined int // responses per connection that may wait for fsync
 
+	NoTurns bool // tenants.turns excludes the CPU
+
 	// ResetNewConnections sends a TCP reset in place of EOF if the broker stops or cannot
 	// serve a connection's first requests, so that clients try another broker.
 	ResetNewConnections bool

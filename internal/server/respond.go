@@ -29,7 +29,9 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 		return err
 	}
 	c.turn.AddWork(resp.Work)
-	c.server.cpu.Assign(&c.turn, session.Tenant())
+	if !c.server.options.NoTurns {
+		c.server.cpu.Assign(&c.turn, session.Tenant())
+	}
 	err = c.dispatch(d)
 	c.lastActive = time.Now()
 	return err

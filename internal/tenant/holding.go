@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"kaasd/internal/turns"
 )
 
 // Holding is what one piece of state holds. It is safe for concurrent use. A nil Holding
@@ -215,4 +217,12 @@ func (h *Holding) CountRequestTime(d time.Duration) {
 	if h.IsStatus() {
 		h.account.Load().allowance.charge(d, time.Now())
 	}
+}
+
+// BeginWait counts the tenant of h as waiting, until End is called on the result.
+func (h *Holding) BeginWait(c turns.Cause) turns.Wait {
+	if h == nil {
+		return turns.Wait{}
+	}
+	return h.account.Load().waits.Begin(c)
 }

@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/limit"
 	"kaasd/internal/limit/series"
+	"kaasd/internal/turns"
 )
 
 // maxIdle bounds the users that hold nothing and are kept only for their counters.
@@ -50,6 +51,7 @@ type account struct {
 	used       [NumResources]atomic.Int64
 	rejections [NumResources]atomic.Int64
 	traffic    [numTraffic]atomic.Int64
+	waits      turns.Waits
 	allowance  allowance
 
 	lastRejected [NumResources]atomic.Pointer[rejectedGrowth]

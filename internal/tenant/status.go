@@ -3,6 +3,8 @@ package tenant
 import (
 	"slices"
 	"time"
+
+	"kaasd/internal/turns"
 )
 
 // Status is a snapshot of one tenant on this broker.
@@ -25,6 +27,7 @@ type Counters struct {
 	Rejections                  Amounts // including those that were only observed
 	ProducedBytes, FetchedBytes int64
 	RequestTime                 time.Duration
+	Waited                      [turns.NumCauses]time.Duration
 }
 
 // Plus returns the sum of two Counters.
@@ -36,6 +39,9 @@ func (c Counters) Minus(other Counters) Counters { return c.add(other, -1) }
 func (c Counters) add(other Counters, sign int64) Counters {
 	for r, n := range other.Rejections {
 		c.Rejections[r] += sign * n
+	}
+	for cause, d := range other.Waited {
+		c.Waited[cause] += time.Duration(sign) * d
 	}
 	c.ProducedBytes += sign * other.ProducedBytes
 	c.FetchedBytes += sign * other.FetchedBytes
@@ -80,6 +86,9 @@ func (l *Ledger) status(a *account) Status {
 		FetchedBytes:  a.traffic[FetchedBytes].Load(),
 		RequestTime:   time.Duration(a.traffic[requestNanos].Load()),
 	}}
+	for c := range turns.NumCauses {
+		s.Counters.Waited[c] = a.waits.Waited(c).Total
+	}
 	s.StatusConnections = a.allowance.connections.Load()
 	if pool := a.pool.Load(); pool != nil {
 		s.Limits = pool.Limits

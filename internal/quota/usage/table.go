@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/turns"
 )
 
 // Key identifies a client.
@@ -28,6 +29,7 @@ type Client[T any] struct {
 	Bytes       [model.Directions]Counter
 	Requests    Counter // also counts throttles of every kind
 	Causes      Causes
+	Waits       turns.Waits
 	Rejection   LastRejection
 	State       T // the caller's state of the client
 

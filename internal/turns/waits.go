@@ -1,0 +1,108 @@
+package turns
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Cause is what a request waits for although no quota throttles it.
+type Cause uint8
+
+// The causes of a wait.
+const (
+	ForCPU Cause = iota
+	ForDisk
+	ForUploads
+	NumCauses
+)
+
+func (c Cause) String() string { return [...]string{"cpu", "disk", "uploads"}[c] }
+
+// waitWindow is the period of Waited.Share. It is that of the rates and throttles shown beside it.
+const waitWindow = 11 * time.Second
+
+// Waits measures how long a tenant or a client waits. Like throttled time, that counts while at least
+// one of its requests waits. It is safe for concurrent use. The zero value is ready, and stays small
+// until the first wait.
+type Waits struct {
+	timers [NumCauses]atomic.Pointer[waitTimer]
+}
+
+// Wait is a wait in progress. The zero value counts nothing.
+type Wait struct{ timer *waitTimer }
+
+// Waited is the time spent waiting for one Cause, including the waits in progress.
+type Waited struct {
+	Total time.Duration
+	Share float64 // of the last 11 seconds, from 0 to 1
+}
+
+type waitTimer struct {
+	start time.Time
+
+	mu      sync.Mutex
+	waiting int
+	at      time.Duration // since start; the fields below are complete up to it
+	total   time.Duration
+	totals  [waitWindow/time.Second + 1]time.Duration // a ring of total at each full second
+}
+
+// Begin counts time until End is called on the result, once.
+func (w *Waits) Begin(c Cause) Wait {
+	if w.timers[c].Load() == nil {
+		w.timers[c].CompareAndSwap(nil, &waitTimer{start: time.Now()})
+	}
+	t := w.timers[c].Load()
+	t.add(1)
+	return Wait{t}
+}
+
+// End ends the wait.
+func (w Wait) End() {
+	if w.timer != nil {
+		w.timer.add(-1)
+	}
+}
+
+// Waited returns the time spent waiting for c.
+func (w *Waits) Waited(c Cause) Waited {
+	t := w.timers[c].Load()
+	if t == nil {
+		return Waited{}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.advance()
+	oldest := *t.totalAt(t.at + time.Second) // which the next second replaces
+	return Waited{Total: t.total, Share: float64(t.total-oldest) / float64(waitWindow+t.at%time.Second)}
+}
+
+func (t *waitTimer) add(n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.advance()
+	t.waiting += n
+}
+
+// advance brings the timer up to date. The caller holds mu, so the clock never goes back.
+func (t *waitTimer) advance() {
+	now := time.Since(t.start)
+	first := max(t.at+time.Second, now-waitWindow).Truncate(time.Second)
+	for second := first; second <= now; second += time.Second {
+		t.countUntil(second)
+		*t.totalAt(second) = t.total
+	}
+	t.countUntil(now)
+}
+
+func (t *waitTimer) countUntil(at time.Duration) {
+	if t.waiting > 0 {
+		t.total += at - t.at
+	}
+	t.at = at
+}
+
+func (t *waitTimer) totalAt(at time.Duration) *time.Duration {
+	return &t.totals[int(at/time.Second)%len(t.totals)]
+}

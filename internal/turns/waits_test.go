@@ -1,0 +1,41 @@
+package turns
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Waits overlap, and are read in progress or after long pauses. The model notes every tick.
+func TestWaitsCountTheTimeInWhichAnyRequestWaits(t *testing.T) {
+	const tick = 100 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		random := rand.New(rand.NewPCG(1, 2))
+		var waits Waits
+		open := []Wait{waits.Begin(ForDisk)}
+		totals := []time.Duration{0} // after each tick
+		for step := range 2000 {
+			for range []int{0, 1, 3, 10, 17, 300}[random.IntN(6)] {
+				time.Sleep(tick)
+				totals = append(totals, totals[len(totals)-1]+tick*time.Duration(min(len(open), 1)))
+			}
+			if random.IntN(3) == 0 {
+				open = append(open, waits.Begin(ForDisk))
+			} else if len(open) > 0 {
+				open[0].End()
+				open = open[1:]
+			}
+			now := len(totals) - 1
+			window := 110 + now%10
+			share := float64(totals[now]-totals[max(now-window, 0)]) / float64(time.Duration(window)*tick)
+			if got := waits.Waited(ForDisk); got.Total != totals[now] || math.Abs(got.Share-share) > 1e-9 {
+				t.Fatalf("step %d: got %+v, want a total of %v and a share of %v", step, got, totals[now], share)
+			}
+		}
+		if got := waits.Waited(ForCPU); got != (Waited{}) {
+			t.Errorf("got %+v for another cause, want nothing", got)
+		}
+	})
+}
