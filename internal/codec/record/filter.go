@@ -24,9 +24,16 @@ func (b Batch) DeleteHorizon() int64 {
 type Filter struct {
 	MaxWindow int // as in Limits
 
+	// Reserve, if set, is called before Retain builds a result that is over 1 MiB larger than the
+	// original, which happens if the producer compressed better. It may block: Retain holds no decoder then.
+	Reserve func(growth int) error
+
 	out      Batch
 	buffered *bufio.Writer
 }
+
+// Free drops the memory of the last result.
+func (f *Filter) Free() { f.out = nil }
 
 // Empty returns b without any records.
 func (f *Filter) Empty(b Batch) Batch {
@@ -49,14 +56,31 @@ func (f *Filter) Retain(b Batch, keep []bool, horizon int64) (Batch, error) {
 	}
 	var count int32
 	var newest int64
-	err := b.scanKeys(f.MaxWindow, func(s *keyScanner) (err error) {
-		f.out, err = compressStream(f.out[:HeaderSize], b.Codec(), math.MaxInt32, func(w io.Writer) (err error) {
-			f.buffered.Reset(w)
-			count, newest, err = f.copyRecords(s, keep, b.BaseTimestamp(), base)
+	// rewrite only measures a result above maxBytes.
+	rewrite := func(maxBytes int) (size int, err error) {
+		err = b.scanKeys(f.MaxWindow, func(s *keyScanner) (err error) {
+			buffer := &limitedBuffer{bytes: f.out[:HeaderSize], size: HeaderSize, keep: maxBytes, limit: math.MaxInt32}
+			f.out, err = buffer.compress(b.Codec(), func(w io.Writer) (err error) {
+				f.buffered.Reset(w)
+				defer f.buffered.Reset(nil) // w would keep the result from being freed
+				count, newest, err = f.copyRecords(s, keep, b.BaseTimestamp(), base)
+				return err
+			})
+			size = buffer.size
 			return err
 		})
-		return err
-	})
+		return size, err
+	}
+	size, err := rewrite(len(b) + onePassGrowth)
+	if err == nil && size > len(f.out) {
+		if f.Reserve != nil {
+			if err := f.Reserve(size - len(b)); err != nil {
+				return nil, err
+			}
+		}
+		f.out = append(make(Batch, 0, size), f.out[:HeaderSize]...)
+		_, err = rewrite(math.MaxInt32)
+	}
 	if err != nil {
 		return nil, err
 	}

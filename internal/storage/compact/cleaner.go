@@ -117,7 +117,9 @@ func (r *round) recordOutcome(ctx context.Context, log Log, err error) {
 }
 
 // clean runs one pass. It plans again, because earlier passes may have taken long.
-func (c *Cleaner) clean(ctx context.Context, log Log, o *Options, now time.Time, mapBytes int64, yield func(mapBytes int64)) error {
+func (r *round) clean(ctx context.Context, log Log, now time.Time, mapBytes int64, yield func(mapBytes int64)) error {
+	c := r.cleaner
+	o := r.options
 	state, err := log.State(ctx, now)
 	if err != nil {
 		return err
@@ -128,7 +130,7 @@ func (c *Cleaner) clean(ctx context.Context, log Log, o *Options, now time.Time,
 	}
 	_, bufferBytes := o.perThread()
 	p := pass{
-		log: log, state: state, now: now, transfer: c.transfer, yield: yield,
+		log: log, state: state, now: now, transfer: c.transfer, yield: yield, growth: r.growth,
 		keys:    newKeyMap(plan.from, plan.to, mapBytes, o.LoadFactor),
 		filter:  record.Filter{MaxWindow: int(o.DecompressionBytes)},
 		readBuf: make([]byte, bufferBytes), writeBuf: make([]byte, bufferBytes),

@@ -13,7 +13,7 @@ type Options struct {
 	BytesPerSecond float64       // log.cleaner.io.max.bytes.per.second, read plus written; positive
 
 	MemoryBytes        int64 // limit.Budgets.Cleaner; caps KeyMapBytes plus BufferBytes
-	DecompressionBytes int64 // limit.Budgets.Decompression
+	DecompressionBytes int64 // limit.Budgets.Decompression; also the size of the growthBudget
 }
 
 const minBufferBytes = 4 << 10

@@ -19,12 +19,14 @@ type pass struct {
 	state    State
 	now      time.Time
 	keys     *keyMap
+	growth   *growthBudget
 	transfer func(ctx context.Context, read, written int) error // accounts for I/O and throttles it
 	yield    func(mapBytes int64)                               // lets other passes use the thread
 
 	readBuf, writeBuf []byte
 	filter            record.Filter
 	keep              []bool // by record of the current batch
+	grown             int64  // what the current batch holds of growth
 
 	end         int64             // keys are mapped up to here; later records are left alone
 	lastBatches map[int64]bool    // see Log.Prepare
@@ -34,7 +36,9 @@ type pass struct {
 
 // run cleans the log with the keys of the offsets [from, to).
 func (p *pass) run(ctx context.Context, from, to int64) (err error) {
-	p.end, p.horizon = to, record.NoHorizon
+	p.end = to
+	p.horizon = record.NoHorizon
+	p.filter.Reserve = func(growth int) error { return p.reserveGrowth(ctx, int64(growth)) }
 	if p.lastBatches, err = p.log.Prepare(); err != nil {
 		return err
 	}
@@ -105,14 +109,35 @@ func (p *pass) content(ctx context.Context, group []Segment) Content {
 			required := p.lastBatches[b.BaseOffset()] || b.NextOffset() == group[len(group)-1].Next
 			b, err := p.clean(b, aborted, required)
 			if b == nil {
+				p.releaseGrowth()
 				return err
 			}
 			if txn, ok := p.open.Apply(b); ok {
 				aborts = append(aborts, txn)
 			}
-			return errors.Join(write(b), p.transfer(ctx, 0, len(b)))
+			written := len(b)
+			err = write(b)
+			p.releaseGrowth() // before the throttle, which can wait for long
+			return errors.Join(err, p.transfer(ctx, 0, written))
 		})
 		return aborts, err
+	}
+}
+
+func (p *pass) reserveGrowth(ctx context.Context, n int64) error {
+	if err := p.growth.reserve(ctx, n); err != nil {
+		return err
+	}
+	p.grown = n
+	return nil
+}
+
+// releaseGrowth frees the current batch if it has reserved memory.
+func (p *pass) releaseGrowth() {
+	if p.grown > 0 {
+		p.filter.Free()
+		p.growth.release(p.grown)
+		p.grown = 0
 	}
 }
 
@@ -134,15 +159,25 @@ func (p *pass) clean(b record.Batch, aborted, required bool) (rest record.Batch,
 // treats a marker like a tombstone that nothing supersedes.
 func (p *pass) cleanRecords(b record.Batch) (record.Batch, error) {
 	// A tombstone at or after p.end has not removed the older records of its key yet.
-	mapped, marker, horizon := b.NextOffset() <= p.end, b.Control(), b.DeleteHorizon()
+	mapped := b.NextOffset() <= p.end
+	marker := b.Control()
+	horizon := b.DeleteHorizon()
 	expired := mapped && horizon <= p.now.UnixMilli()
-	kept, needsHorizon := 0, false
+	kept := 0
+	needsHorizon := false
 	p.keep = p.keep[:0]
 	err := b.Keys(p.filter.MaxWindow, func(k record.Key) {
 		expires := k.Tombstone || marker
-		obsolete := k.Bytes == nil || expires && expired || !marker && p.keys.superseded(k.Bytes, k.Offset)
-		if p.keep = append(p.keep, !obsolete); !obsolete {
-			kept, needsHorizon = kept+1, needsHorizon || expires && mapped
+		pastHorizon := expires && expired
+		superseded := !marker && p.keys.superseded(k.Bytes, k.Offset)
+		keep := k.Bytes != nil && !pastHorizon && !superseded
+		p.keep = append(p.keep, keep)
+		if !keep {
+			return
+		}
+		kept++
+		if expires && mapped {
+			needsHorizon = true
 		}
 	})
 	if err != nil || kept == 0 {

@@ -15,6 +15,7 @@ import (
 type round struct {
 	cleaner *Cleaner
 	options *Options
+	growth  *growthBudget
 	now     func() time.Time
 
 	mu      sync.Mutex // also guards Cleaner.failed and Cleaner.recent
@@ -38,6 +39,7 @@ type task struct {
 // While any pass runs, it keeps looking for work for the other threads.
 func (c *Cleaner) Round(ctx context.Context, now func() time.Time) int {
 	r := &round{cleaner: c, options: c.options.Load(), now: now, running: map[Log]*task{}}
+	r.growth = newGrowthBudget(r.options.DecompressionBytes, c.metrics.memory)
 	r.survey(ctx)
 	finished := make(chan *task)
 	tick := time.NewTicker(max(r.options.Backoff, minSurveyInterval))
@@ -187,7 +189,7 @@ func (r *round) run(ctx context.Context, t *task, pausedBytes int64) {
 		mapBytes -= mapBytes / 8 // remains for the passes that this one yields to
 		yield = func(ownBytes int64) { r.yield(ctx, t, ownBytes) }
 	}
-	err := r.cleaner.clean(ctx, t.log, r.options, r.now(), mapBytes, yield)
+	err := r.clean(ctx, t.log, r.now(), mapBytes, yield)
 	r.charge(t)
 	r.recordOutcome(ctx, t.log, err)
 	t.succeeded = err == nil
