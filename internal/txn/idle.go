@@ -103,8 +103,8 @@ func (x *idleIDs) expireOne(now time.Time, d demand, maxTimeout time.Duration) b
 	}
 }
 
-// pop takes the ID that is furthest past its keepUntil: of all other tenants if d is for the
-// minimum, and otherwise or failing that, of the first donor that has one.
+// pop takes a tenant's ID that is furthest past its keepUntil. If d is for the minimum, the tenant is
+// the largest other one that can give. Otherwise or failing that, it is the first donor that can.
 func (x *idleIDs) pop(now time.Time, d demand, donors []tenant.Name, maxTimeout time.Duration) (idleID, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -117,7 +117,7 @@ func (x *idleIDs) pop(now time.Time, d demand, donors []tenant.Name, maxTimeout 
 			if name == d.Tenant || !x.canGive(now, name, d.Tenant) {
 				continue
 			}
-			if oldest == nil || ids[0].keepUntil < oldest.keepUntil {
+			if oldest == nil || givesBefore(ids, x.byTenant[oldest.tenant]) {
 				oldest = &ids[0]
 			}
 		}
@@ -132,6 +132,15 @@ func (x *idleIDs) pop(now time.Time, d demand, donors []tenant.Name, maxTimeout 
 	}
 	x.byTenant[oldest.tenant] = x.byTenant[oldest.tenant][1:]
 	return *oldest, true
+}
+
+// givesBefore orders the IDs of two tenants, so that those who filled the budget give way first.
+// Age only breaks a tie, because a paused producer's ID can be older than thousands of abandoned ones.
+func givesBefore(a, b []idleID) bool {
+	if len(a) != len(b) {
+		return len(a) > len(b)
+	}
+	return a[0].keepUntil < b[0].keepUntil
 }
 
 // canGive reports whether the first ID of donor may expire for recipient. The caller holds mu.

@@ -46,7 +46,7 @@ func withFullBudget(t *testing.T, ids []int, test func(*testing.T, *fixture)) {
 
 func TestNewTenantGetsItsMinimumOfIDs(t *testing.T) {
 	// Ten IDs take the space of twelve, because a fair limit leaves a part free. The fixture's
-	// unowned ID is the first to expire.
+	// unowned ID goes last, and otherwise makes room for an eleventh.
 	for name, tt := range map[string]struct {
 		before       []int
 		limitOfFirst int64
@@ -54,13 +54,14 @@ func TestNewTenantGetsItsMinimumOfIDs(t *testing.T) {
 		granted      int
 		after        []int64
 	}{
-		"longest idle first":         {before: []int{30, 40}, granted: 10, after: []int64{19, 40}},
-		"others keep their minimum":  {before: []int{3, 14, 40}, granted: 10, after: []int64{3, 10, 33}},
-		"within an explicit limit":   {before: []int{30, 40}, limitOfFirst: 30, granted: 10, after: []int64{30, 29}},
-		"above an explicit limit":    {before: []int{30, 40}, limitOfFirst: 25, granted: 10, after: []int64{25, 34}},
-		"alone and within its limit": {before: []int{70}, limitOfFirst: 70, after: []int64{70}},
-		"none is idle":               {before: []int{30, 40}, busy: true, after: []int64{30, 40}},
-		"without fair budgets":       {before: []int{30, 40}, unfair: true, after: []int64{30, 40}},
+		"largest holder first":        {before: []int{30, 40}, granted: 11, after: []int64{29, 29}},
+		"older IDs of a small tenant": {before: []int{12, 30, 30}, granted: 11, after: []int64{12, 24, 24}},
+		"others keep their minimum":   {before: []int{40, 3, 21}, limitOfFirst: 40, granted: 10, after: []int64{40, 3, 10}},
+		"within an explicit limit":    {before: []int{40, 30}, limitOfFirst: 40, granted: 11, after: []int64{40, 18}},
+		"above an explicit limit":     {before: []int{40, 30}, limitOfFirst: 35, granted: 11, after: []int64{35, 23}},
+		"alone and within its limit":  {before: []int{70}, limitOfFirst: 70, after: []int64{70}},
+		"none is idle":                {before: []int{30, 40}, busy: true, after: []int64{30, 40}},
+		"without fair budgets":        {before: []int{30, 40}, unfair: true, after: []int64{30, 40}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFullBudget(t, tt.before, func(t *testing.T, f *fixture) {
