@@ -100,6 +100,8 @@ type Dependencies struct {
 	Secrets      auth.Secrets
 	// RemoteStore is nil on a single node.
 	RemoteStore RemoteStore
+	// Backlog is nil if no tenant waits for the store.
+	Backlog Backlog
 	// ClusterGroups is nil on a single node.
 	ClusterGroups ClusterGroups
 	// Tokens is nil if delegation tokens are disabled.

@@ -40,11 +40,16 @@ func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 	if len(s.members)+len(s.shareSessions) == 0 {
 		return m
 	}
-	now := time.Now()
-	wait := m.Remaining(now)
+	wait := m.Remaining(time.Now())
 	for _, b := range s.shareSessions {
 		b.NoteMute(wait)
 	}
+	return s.pauseMembersFor(m, wait)
+}
+
+// pauseMembersFor is pauseMembers for any mute, given its expected length.
+func (s *session) pauseMembersFor(m server.Mute, wait time.Duration) server.Mute {
+	now := time.Now()
 	held := &memberMute{Mute: m}
 	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
 		h := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
@@ -61,7 +66,7 @@ func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 
 // memberMute is a mute that also pauses session timeouts.
 type memberMute struct {
-	*quota.Mute
+	server.Mute
 	holds []*group.SessionPause
 }
 

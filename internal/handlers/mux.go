@@ -23,7 +23,7 @@ const (
 )
 
 // Admit checks a frame before it is read. It returns a mute if the connection must first
-// wait for a quota or for uploads.
+// wait for a quota or for the store.
 func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 	key, version, ok := codec.PeekKey(head)
 	if err := s.checkFrameSize(size, key, ok); err != nil {
@@ -37,8 +37,8 @@ func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 		if mute := s.admitToQuotas(key, version, size, head); mute != nil {
 			return s.pauseMembers(mute), nil // a nil *Mute is not a nil Mute
 		}
-		if key == kafka.KeyProduce && s.h.backpressure() {
-			return s.muteForCapacity(), nil
+		if key == kafka.KeyProduce {
+			return s.admitToStore(size), nil
 		}
 	}
 	return nil, nil
@@ -73,6 +73,7 @@ func (s *session) Serve(ctx context.Context, r *server.Request) (result server.R
 		return result, nil
 	}
 	defer s.clearCall()
+	defer s.leaveBacklog()
 	if err := s.recheckIdentity(); err != nil {
 		return server.Response{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
+	"kaasd/internal/turns"
 )
 
 // Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679, KIP-951): v3-13, flexible from v9,
@@ -34,7 +35,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	if err := c.admitToTopics(req); err != nil {
 		return nil, err
 	}
-	p := produceCall{h: h, c: c, resp: newProduceResponse(req), partitions: countPartitions(req)}
+	p := produceCall{h: h, c: c, resp: newProduceResponse(req), partitions: countPartitions(req), writer: c.Tenant()}
 	if h.clustered() {
 		p.admitGrowth = func() error { return c.admitGrowth(req) }
 	}
@@ -92,6 +93,7 @@ type produceCall struct {
 	c          *call
 	resp       *message.ProduceResponse
 	partitions int // in the request
+	writer     turns.Tenant
 	commits    partition.Commits
 	failed     bool
 	claims     map[kafka.TopicID]error // results of claim
@@ -197,7 +199,7 @@ func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i
 	o := partition.AppendOptions{
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
-		Waiter: (*decoderWaiter)(p.c), Together: p.partitions,
+		Waiter: (*decoderWaiter)(p.c), Together: p.partitions, Writer: p.writer,
 		Recompression: p.h.recompression, AdmitGrowth: p.admitGrowth,
 	}
 	if transactional(requested.Records.Bytes) {

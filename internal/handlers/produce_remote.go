@@ -8,7 +8,6 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/server"
 )
 
 // RemoteStore is the store of a cluster, whose commits wait for an upload.
@@ -37,34 +36,15 @@ func (h *Handlers) backpressure() bool {
 	return h.clustered() && h.RemoteStore.WaitForCapacity(noWait) != nil && h.Cluster.Serving()
 }
 
-// muteForCapacity leaves a Produce request unread while the store is full, so that it
-// takes no request memory from other APIs.
-func (s *session) muteForCapacity() server.Mute {
-	s.heldSince = time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), defaultUploadTimeout)
+// watchCapacity returns a channel that is closed when the buffers for uploads are no longer full.
+func (h *Handlers) watchCapacity() (free <-chan struct{}, stop func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), maxHold)
 	go func() {
 		defer cancel()
-		_ = s.h.RemoteStore.WaitForCapacity(ctx) // awaitCapacity checks again
+		_ = h.RemoteStore.WaitForCapacity(ctx) // awaitCapacity checks again
 	}()
-	return contextMute{ctx, cancel}
+	return ctx.Done(), cancel
 }
-
-// contextMute is a server.Mute that lasts as long as a context with a deadline.
-type contextMute struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-}
-
-func (m contextMute) Remaining(now time.Time) time.Duration {
-	if m.ctx.Err() != nil {
-		return 0
-	}
-	deadline, _ := m.ctx.Deadline()
-	return deadline.Sub(now)
-}
-
-func (m contextMute) Changed() <-chan struct{} { return m.ctx.Done() }
-func (m contextMute) Done()                    { m.cancel() }
 
 // uploadTimeout returns how long a request with this timeout may wait for the store.
 func uploadTimeout(ms int32) time.Duration {

@@ -124,6 +124,7 @@ func (s *session) Sent(work time.Duration) {
 // End closes the share sessions, charges the deferred time and stops counting the
 // connection.
 func (s *session) End() {
+	s.leaveBacklog()
 	s.closeShareSessions(0)
 	s.turns.forget()
 	s.holding.Load().Close()

@@ -52,6 +52,8 @@ type session struct {
 	rejected   rejectedBatches
 	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
+	backlogDone func() // from Backlog.AdmitProduce, until it is called
+
 	shareSessions []boundShareSession // least recently used first
 	turns         fetchTurns
 }

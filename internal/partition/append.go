@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
+	"kaasd/internal/turns"
 )
 
 // AppendOptions are the settings that a produced batch is validated against.
@@ -19,7 +20,8 @@ type AppendOptions struct {
 	ValidateRecords    bool  // log.validate.records
 	DecompressionBytes int64 // limit.Budgets.Decompression
 	Waiter             record.Waiter
-	Together           int // see storage.AppendOptions
+	Together           int          // see storage.AppendOptions
+	Writer             turns.Tenant // likewise
 
 	Recompression *record.Budget // may be nil
 	// AdmitGrowth, if set, is called before a batch is appended that recompression has more than
@@ -65,6 +67,7 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 		logOptions.Rejection = rejection
 	}
 	logOptions.Together = o.Together
+	logOptions.Writer = o.Writer
 	appended, err := p.log.AppendWith(b, o.Now, logOptions)
 	switch {
 	case err == nil:

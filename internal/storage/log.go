@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
+	"kaasd/internal/turns"
 )
 
 // Store holds the partition logs of one broker. It is safe for concurrent use.
@@ -201,6 +202,10 @@ type AppendOptions struct {
 	// Together is how many logs the caller appends to before it waits for any, or 0 if unknown.
 	// It only helps the store to choose how to sync them.
 	Together int
+
+	// Writer is the producer's tenant, whose backlog the batch joins. It need not own the topic.
+	// It is zero for the broker's own appends.
+	Writer turns.Tenant
 
 	// EvenIfStalled makes a remote log accept the batch while it cannot commit. Other
 	// appends then fail with NotEnoughReplicas.

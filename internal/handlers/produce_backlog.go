@@ -1,0 +1,72 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/server"
+	"kaasd/internal/turns"
+)
+
+// Backlog is a store that bounds what each tenant has appended and is not yet durable. It is safe
+// for concurrent use.
+type Backlog interface {
+	// AdmitProduce is called before a Produce request of size bytes is read, and does not block.
+	// Unless turn is nil, the request stays unread until turn is closed, or for maxHold.
+	//
+	// Unless done is nil, it is called once: after the request's appends, or when the request is
+	// abandoned. Either can happen before turn is closed.
+	AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{}, done func())
+}
+
+// maxHold ends the wait for a store that has stalled, so that the request meets the store's own
+// timeouts and errors.
+const maxHold = defaultUploadTimeout
+
+// admitToStore returns a mute if a Produce request must wait for the disk or the bucket. The request
+// stays unread meanwhile, so it holds no memory that others need.
+func (s *session) admitToStore(size int) server.Mute {
+	s.leaveBacklog() // the previous request is not served if its client has disconnected
+	var turn <-chan struct{}
+	if s.h.Backlog != nil && s.h.Cluster.Serving() {
+		turn, s.backlogDone = s.h.Backlog.AdmitProduce(s.Tenant(), size)
+	}
+	stop := func() {}
+	if turn == nil && s.h.backpressure() {
+		turn, stop = s.h.watchCapacity()
+	}
+	if turn == nil {
+		return nil
+	}
+	s.heldSince = time.Now()
+	// The length of the wait is unknown, and usually far below maxHold.
+	return s.pauseMembersFor(&storeMute{session: s, turn: turn, stop: stop, start: s.heldSince}, 0)
+}
+
+// leaveBacklog tells the store that the admitted request, if any, appends nothing more.
+func (s *session) leaveBacklog() {
+	if s.backlogDone != nil {
+		s.backlogDone()
+		s.backlogDone = nil
+	}
+}
+
+// storeMute is a server.Mute that lasts until turn is closed, or for maxHold.
+type storeMute struct {
+	session *session
+	turn    <-chan struct{}
+	stop    func()
+	start   time.Time
+}
+
+func (m *storeMute) Remaining(now time.Time) time.Duration {
+	select {
+	case <-m.turn:
+		return 0
+	default:
+		return maxHold - now.Sub(m.start)
+	}
+}
+
+func (m *storeMute) Changed() <-chan struct{} { return m.turn }
+
+func (m *storeMute) Done() { m.stop() }
