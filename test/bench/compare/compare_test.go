@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,7 +24,7 @@ var (
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
-	rateLength   = flag.Duration("rate-length", 15*time.Second, "length of a round at a fixed rate")
+	rateLength   = flag.Duration("rate-length", 15*time.Second, "length of a round at a fixed rate or on the slow disk")
 	replayMB     = flag.Int("replay-mb", 10, "megabytes per second that one tenant of the shared broker replays")
 	socketBuffer = flag.String("socket-buffer", "102400", "socket buffer bytes of kaasd and Kafka; the default is Kafka's, and -1 lets the kernel tune them")
 	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")
@@ -46,10 +47,11 @@ func BenchmarkCompare(b *testing.B) {
 		names = slices.Insert(names, 1, "baseline")
 	}
 	env, r := newEnvironment(b, names), &report{brokers: names}
+	slowDisks := slowDiskSteps()
 	step := func(name string, run func(b *testing.B)) {
 		if selected.MatchString(name) {
 			start := time.Now()
-			if name != sharedBroker.name {
+			if name != sharedBroker.name && slowDisks[name] == nil {
 				env.keepKafka(b)
 			}
 			b.Run(name, run)
@@ -58,6 +60,9 @@ func BenchmarkCompare(b *testing.B) {
 		}
 	}
 	step(sharedBroker.name, func(b *testing.B) { r.shared = append(r.shared, runShared(b, env)) })
+	for _, name := range slices.Sorted(maps.Keys(slowDisks)) {
+		step(name, func(b *testing.B) { r.slowDisk = append(r.slowDisk, slowDisks[name](b, env)...) })
+	}
 	step("startup", func(b *testing.B) { r.footprints = env.measureFootprints(b) })
 	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
 	for _, w := range bystanders {

@@ -24,7 +24,7 @@ type report struct {
 	shared, fixedRate, saturated []workloadResult
 	bystanders                   []workloadResult
 	footprints                   []footprint
-	ceilings, accuracy           [][]string // table rows
+	ceilings, accuracy, slowDisk [][]string // table rows
 }
 
 type workloadResult struct {
@@ -154,12 +154,18 @@ func rowsOf(results []workloadResult) (rows [][]string) {
 	return rows
 }
 
+var slowDiskColumns = []string{
+	"Workload", "Broker", "Quiet: on disk after s", "Ack p99 ms", "Durable ack p50 ms",
+	"Neighbor: on disk after s", "MB/s", "Second neighbor MB/s",
+}
+
 func (r *report) markdown() string {
 	return fmt.Sprintf("Measured with `-rounds %d -length %v -rate-length %v -warmup %v -max-mb %d -socket-buffer %s -quota-window %v`",
 		*rounds, *length, *rateLength, *warmup, *maxMB, *socketBuffer, *quotaWindow) +
 		fmt.Sprintf(" on %d cores (%s). Ratios are to Apache Kafka %s.\n", runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
 		sharedTable(r.shared) +
 		bystanderTable(r.bystanders) +
+		table(r.slowDisk, slowDiskColumns...) +
 		"\n![Latency against throughput](latency.svg)\n" +
 		table(rowsOf(r.fixedRate), "Workload", "Broker", "p50 ms", "p99 ms", "Range of p99", "CPU s/GB") +
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +

@@ -77,6 +77,13 @@ func (v *volume) cutPower(t *testing.T) {
 // remount empties the page cache of the volume. No file may be open.
 func (v *volume) remount(t *testing.T) {
 	t.Helper()
+	v.detach(t)
+	harness.Must(t, v.Mount())
+}
+
+// detach returns when nothing can write to the image.
+func (v *volume) detach(t *testing.T) {
+	t.Helper()
 	harness.Eventually(t, v.Unmount) // a process that another test is starting can hold our descriptor
 	// A new mount namespace of any program keeps the file system, and mount would return it as it is.
 	harness.Eventually(t, func() error {
@@ -85,7 +92,6 @@ func (v *volume) remount(t *testing.T) {
 		}
 		return nil
 	})
-	harness.Must(t, v.Mount())
 }
 
 // It calls only the check, so that a fault in it shuts nothing down.
