@@ -5,18 +5,24 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
-# "make lint" runs vet. With fewer collections, the compiler and the linker take a sixth less CPU.
-# The tests keep the default GOGC, and share compiled packages with "go run". The slowest start first.
-QUICK    := -vet=off -toolexec 'env GOGC=400'
+# With one set of flags, all targets but "race" share compiled packages. "make lint" runs vet.
+# The linker drops debug information, which costs a fifth of the compiler's time.
+export GOFLAGS     := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -vet=off -gcflags=all=-dwarf=false
+export CGO_ENABLED := 0
+
+# With fewer collections, the compiler takes a sixth less CPU. The programs keep the default GOGC.
+QUICK    := -toolexec 'env GOGC=400'
 
 # $(call docker,NAME): builds an image with the tags "latest" and the version, which cannot contain "+".
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
+.PHONY: build demo tools version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
 
-build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
+build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
+demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
 version: ; @echo $(VERSION)
+# The slowest packages start first.
 test:   ; $(GO) test $(QUICK) -timeout 30m ./test/integration ./internal/cli ./...
 race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
@@ -26,11 +32,12 @@ bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
 bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run Workloads -cpu 1 -timeout 0 -v $(ARGS)
 bench-cluster: build $(if $(ARGS),,bench-model) ; scripts/install-stores.sh etcd minio && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
-cluster: build ; scripts/install-stores.sh etcd minio && CGO_ENABLED=0 $(GO) build -trimpath -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
+cluster: build ; scripts/install-stores.sh etcd minio && $(GO) build -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
+tools:  ; export GOGC=400 && scripts/install.sh && scripts/clients/build.sh
 e2e:    build ; scripts/e2e.sh
 soak:   build ; SOAK=1 scripts/soak.sh
 soak-long: build ; SOAK=long scripts/soak.sh
-install: ; CGO_ENABLED=0 $(GO) install -trimpath -ldflags '$(LDFLAGS)' ./cmd/kaasd
+install: ; $(GO) install -ldflags '$(LDFLAGS)' ./cmd/kaasd
 dist:   ; VERSION=$(VERSION) scripts/dist.sh
 image:  ; $(call docker,kaasd) .
 image-compat: ; $(call docker,kaasd-compat) --target compat .

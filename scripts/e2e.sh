@@ -25,6 +25,7 @@ run_suite() {
   if ! grep -aq '^FAIL' "$log" && { [ $status != 0 ] || ! grep -aq '^PASS' "$log"; }; then
     echo "FAIL  $1 exited with status $status after $(grep -ac '^PASS' "$log") checks" >>"$log"
   fi
+  sed -nE "s/^$1 took ([0-9]+) s .CPU: ([0-9]+) s user, ([0-9]+) .*/\1 \2 \3 suite $1/p" "$log" >>"${TIMES_FILE:-/dev/null}"
   cat "$log"
 }
 
