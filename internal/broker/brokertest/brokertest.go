@@ -23,23 +23,31 @@ type Broker struct {
 	SASLSSL string // host:port of the SASL_SSL listener, if an option adds one
 	HTTP    string // host:port of the HTTP endpoints
 
-	t        testing.TB
-	stopOnce sync.Once
-	stop     func() error
+	*stopper
+}
+
+// stopper is all that the test's cleanup keeps, so that a stopped broker can be collected.
+type stopper struct {
+	t    testing.TB
+	once sync.Once
+	stop func() error // nil once it has run
 }
 
 // Stop shuts the broker down gracefully and fails the test on error. It may be called
 // repeatedly.
-func (b *Broker) Stop() {
-	if err := b.TryStop(); err != nil {
-		b.t.Errorf("stop broker: %v", err)
+func (s *stopper) Stop() {
+	if err := s.TryStop(); err != nil {
+		s.t.Errorf("stop broker: %v", err)
 	}
 }
 
 // TryStop is like Stop but returns the error. It returns nil if the broker was
 // already stopped.
-func (b *Broker) TryStop() (err error) {
-	b.stopOnce.Do(func() { err = b.stop() })
+func (s *stopper) TryStop() (err error) {
+	s.once.Do(func() {
+		err = s.stop()
+		s.stop = nil
+	})
 	return err
 }
 
@@ -87,11 +95,11 @@ func Try(t testing.TB, log *zap.Logger, options ...func(*broker.Config)) (*Broke
 		cancel()
 		return nil, err
 	}
-	started := &Broker{Broker: b, t: t, stop: func() error {
+	started := &Broker{Broker: b, stopper: &stopper{t: t, stop: func() error {
 		cancel()
 		return <-runErr
-	}}
-	t.Cleanup(started.Stop)
+	}}}
+	t.Cleanup(started.stopper.Stop)
 	for _, l := range b.Listeners() {
 		*started.addressField(l.Protocol) = l.Address
 	}
