@@ -11,7 +11,7 @@ import (
 
 // classify handles the entries that name no setting.
 func (l *loader) classify(entries []entry) {
-	x := newIndex(l.table)
+	x := l.index()
 	for _, e := range entries {
 		switch {
 		case e.source == fromVariable && serviceLink.MatchString(e.name):

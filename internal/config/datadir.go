@@ -101,7 +101,7 @@ func (l *loader) useKafkaVolume() {
 func (l *loader) checkOverriddenDataDirs(selected entry, entries []entry) {
 	var overridden []string
 	fallback := l.DataDir
-	x := newIndex(l.table)
+	x := l.index()
 	for _, e := range entries {
 		m, ok := x.find(e)
 		switch {

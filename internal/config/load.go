@@ -62,12 +62,24 @@ type loader struct {
 	unreadFile  string   // a server.properties that only an image reads
 	soleFile    string   // a server.properties beside which Kafka would read no variables
 	errs        []error
+
+	spellings index // of the table when it had the length indexed
+	indexed   int
 }
 
 func newLoader(s Sources) *loader {
 	l := &loader{sources: s, Config: &Config{Broker: Default(), LogFormat: autoLogFormat, table: Settings(), values: map[string]entry{}}}
 	l.Compat = s.Env[ImageVariable] == "compat"
 	return l
+}
+
+// index returns the index of the table. Every change of the table changes its length.
+func (l *loader) index() index {
+	if l.indexed != len(l.table) {
+		l.spellings = newIndex(l.table)
+		l.indexed = len(l.table)
+	}
+	return l.spellings
 }
 
 // check records err and reports whether it is nil.
@@ -142,7 +154,7 @@ func LoadClient(s Sources) (*Config, error) {
 
 // assign records the entries that name a setting and returns the others.
 func (l *loader) assign(entries []entry) (rest []entry) {
-	x := newIndex(l.table)
+	x := l.index()
 	for _, e := range entries {
 		m, ok := x.find(e)
 		if !ok {

@@ -45,7 +45,7 @@ func (l *loader) readFiles() []entry {
 func (l *loader) readOverDefaults(path string) []entry {
 	defaults := l.readFile("")
 	entries := l.readFile(path)
-	x := newIndex(l.table)
+	x := l.index()
 	replaced := map[string]bool{}
 	for _, e := range entries {
 		m, ok := x.find(e)
