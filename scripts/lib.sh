@@ -180,6 +180,8 @@ end_jvm() {
   wait "$jvm_pid" 2>/dev/null
   jvm_pid=''
 }
+# gave_up OUTPUT: the tool's admin client retried a call until its timeout.
+gave_up() { grep -qE 'timed out at [0-9]+ after|Timed out waiting (for a node|to send)' <<<"$1"; }
 quick() {
   python3 "$root/scripts/tools/quick.py" "$(class_of "$jvm_version" "$1")" "${@:2}"
 }

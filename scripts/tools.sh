@@ -13,25 +13,25 @@
 works() { check works "$@"; }
 refused() { check refused "$@"; }
 check() {
-  local how=$1 name="$v: $2" pattern=$3 began=$SECONDS out
+  local how=$1 name="$v: $2" pattern=$3 out
   shift 3
   out=$(quick "$@" 2>&1)
-  judge $how "$name" "$pattern" $? $((SECONDS - began)) "$1" "$out"
+  judge $how "$name" "$pattern" $? "$1" "$out"
 }
 # piped NAME PATTERN TOOL ARGS...: in a JVM of its own, which has a standard input
-# and ends as the tool means to. Its start depends on the machine, so only the timeout of `tool` applies.
+# and ends as the tool means to.
 piped() {
   local name="$v: $1" pattern=$2 out
   shift 2
   out=$(tool "$v" "$@" 2>&1)
-  judge works "$name" "$pattern" $? 0 "$1" "$out"
+  judge works "$name" "$pattern" $? "$1" "$out"
 }
-judge() { # judge HOW NAME PATTERN CODE SECONDS TOOL TEXT
-  echo "$6 $1" >>"$work/seen"
-  if [ "$1" = works ] && [ "$4" != 0 ]; then fail "$2" "exit $4: $(head -c 600 <<<"$7")"
-  elif [ "$5" -gt 20 ]; then fail "$2" "took $5 s"
-  elif [ "$3" = '^$' ]; then same "$2" "" "$7"
-  else has "$2" "$7" "$3"; fi
+judge() { # judge HOW NAME PATTERN CODE TOOL TEXT
+  echo "$5 $1" >>"$work/seen"
+  if [ "$1" = works ] && [ "$4" != 0 ]; then fail "$2" "exit $4: $(head -c 600 <<<"$6")"
+  elif gave_up "$6"; then fail "$2" "retried until its timeout: $(head -c 600 <<<"$6")"
+  elif [ "$3" = '^$' ]; then same "$2" "" "$6"
+  else has "$2" "$6" "$3"; fi
 }
 
 topics() {

@@ -126,11 +126,11 @@ same_run() { [ "$(awk '{ print $2, $3 }' <<<"$1")" = "$(seq 0 2399 | awk '{ prin
 
 # told NAME CODE PATTERN TOOL ARGS...: the exit code and the words of a tool.
 told() {
-  local name=$1 want=$2 pattern=$3 out code began=$SECONDS
+  local name=$1 want=$2 pattern=$3 out code
   shift 3
   out=$(quick "$@" 2>&1)
   code=$?
-  if [ $code != "$want" ] || [ $((SECONDS - began)) -gt 45 ]; then fail "$name" "exit $code after $((SECONDS - began)) s: $(head -c 400 <<<"$out")"
+  if [ $code != "$want" ] || gave_up "$out"; then fail "$name" "exit $code: $(head -c 400 <<<"$out")"
   else has "$name" "$out" "$pattern"; fi
 }
 tools() {

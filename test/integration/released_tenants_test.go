@@ -92,7 +92,11 @@ func TestReleasedTenantInterfaces(t *testing.T) {
 		b.runAll(tenantCommands)
 		dialAs(t, n.sasl, "alice", "a-secret").newTopic("orders")
 		c.mustRun("shop.orders,0,0\n", "group", "reset", "shop.billing", "--from-file", "-", "--yes", "--bootstrap-server", n.plain)
+		// For alice, timing decides whether a quota or her tenant's limit binds. This user has only a quota.
+		c.mustRun("", "quota", "set", "--user", anonymous, "produce=1KiB", "--bootstrap-server", n.plain)
+		dial(t, n.plain).newTopic("outside")
 		in.Repeat(func() {
+			dial(t, n.plain).produce("outside", batch(10))
 			exceedTenantLimits(t, n)
 			for _, route := range tenantRoutes {
 				in.AddRoute(n.http, "GET", route)
