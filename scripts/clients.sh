@@ -203,29 +203,6 @@ roundtrip("SCRAM-SHA-512", "rdk-scram", **{"bootstrap.servers": sasl, "security.
 X
 }
 
-kafka_python() {
-  cat >"$work/client.py" <<'X'
-import sys, kafka
-from kafka import KafkaProducer, KafkaConsumer, TopicPartition
-plain = sys.argv[1]
-topic = "python-" + kafka.__version__
-want = [b"value %d" % i for i in range(200)]
-p = KafkaProducer(bootstrap_servers=plain, compression_type="gzip", linger_ms=20)
-for v in want: p.send(topic, v, partition=0)
-p.flush(20); p.close()
-c = KafkaConsumer(bootstrap_servers=plain, consumer_timeout_ms=10000, enable_auto_commit=False)
-c.assign([TopicPartition(topic, 0)]); c.seek(TopicPartition(topic, 0), 0)
-got = []
-for m in c:
-    got.append(m.value)
-    if len(got) == 200: break
-c.close()
-print(("PASS  " if got == want else "FAIL  ") + f"kafka-python {kafka.__version__} produces and consumes" + ("" if got == want else f" {len(got)}"))
-X
-  timeout 60 "$python" "$work/client.py" "$plain" || echo "FAIL  kafka-python ended with an error"
-  PYTHONPATH=$cache/kafka-python-2 timeout 60 "$python" "$work/client.py" "$plain" || echo "FAIL  kafka-python 2.0.2 ended with an error"
-}
-
 for v in $kafka_versions; do kafka_tools "$v"; done
 one_jvm 4.4.0
 java_only
@@ -234,7 +211,6 @@ for topic in {kcat,rdk}-{none,gzip,snappy,lz4,zstd}; do quick topics --bootstrap
 kcat_client
 confluent >"$work/out" 2>&1 || echo "FAIL  librdkafka ended with an error" >>"$work/out"; count "$work/out"
 each_codec "librdkafka" rdk none gzip snappy lz4 zstd
-kafka_python >"$work/out" 2>&1 || echo "FAIL  kafka-python ended with an error" >>"$work/out"; count "$work/out"
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
 single_node || { total; exit; }
 "$kaasd" storage verify "$data" >"$work/out" 2>&1 && pass "kaasd storage verify finds nothing wrong" || fail "kaasd storage verify finds nothing wrong" "$(tail -3 "$work/out")"

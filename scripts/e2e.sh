@@ -17,8 +17,8 @@ run_suite() {
   local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
   # These suites measure rates or timeouts, so the others yield the CPU to them.
   case $1 in rates | timings | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
-  # "make soak" repeats the other suites with the tools of Kafka 4.0.0.
-  [ "$1" = kafka-configs ] || export VERSIONS=${VERSIONS:-4.4.0}
+  # "make soak" repeats the suites with the tools of Kafka 4.0.0.
+  export VERSIONS=${VERSIONS:-4.4.0}
   printf '\n-- %s\n' "$1" >"$log"
   { time nice -n $niceness "scripts/$1.sh"; } >>"$log" 2>&1
   status=$?

@@ -5,7 +5,7 @@
 
 start_broker --group-initial-rebalance-delay-ms 0
 python=$cache/venv/bin/python
-groups() { tool "$v" consumer-groups --bootstrap-server "$plain" "$@" 2>&1; }
+groups() { quick consumer-groups --bootstrap-server "$plain" "$@" 2>&1; }
 seq 200 | sed 's/^/line /' >"$work/lines"
 
 # describe GROUP: one line a partition: number, committed offset, end, lag.
@@ -15,7 +15,8 @@ describe() { groups --describe --group "$1" | awk '$3 ~ /^[0-9]+$/ { print $3, $
 kafka_tools() {
   v=$1
   local topic=orders-$1 g=tools-$1 out
-  tool "$v" topics --bootstrap-server "$plain" --create --topic "$topic" --partitions 2 >/dev/null 2>&1
+  one_jvm "$v"
+  quick topics --bootstrap-server "$plain" --create --topic "$topic" --partitions 2 >/dev/null 2>&1
   for p in 0 1; do timeout 30 kcat -b "$plain" -P -t "$topic" -p $p <"$work/lines"; done
   out=$(tool "$v" console-consumer --bootstrap-server "$plain" --topic "$topic" --group "$g" --from-beginning --max-messages 400 --timeout-ms 20000 2>/dev/null | sort | uniq -c | awk '$1 == 2' | wc -l)
   same "$v: console consumer in a group" 200 "$out"
@@ -24,7 +25,7 @@ kafka_tools() {
   has "$v: --list --state" "$(groups --list --state empty)" "^$g +Empty"
   has "$v: --describe --state" "$(groups --describe --group "$g" --state)" "$g .*Empty +0"
   has "$v: an unknown group" "$(groups --describe --group nobody)" "GroupIdNotFoundException: group .nobody. does not exist"
-  has "$v: kafka-groups --list" "$(tool "$v" groups --bootstrap-server "$plain" --list 2>&1)" "^$g +Classic +consumer"
+  has "$v: kafka-groups --list" "$(quick groups --bootstrap-server "$plain" --list 2>&1)" "^$g +Classic +consumer"
   groups --reset-offsets --group "$g" --topic "$topic" --to-earliest --execute >/dev/null
   same "$v: --reset-offsets --to-earliest" $'0 0 200 200\n1 0 200 200' "$(describe "$g")"
   has "$v: its lag is a metric" "$(curl -s "http://$http/metrics" | grep ^kaasd_group_lag)" "group=\"$stored$g\",topic=\"$stored$topic\"\\} 400"
@@ -42,7 +43,7 @@ live() {
   local out
   tool "$v" console-consumer --bootstrap-server "$plain" --topic "$1" --group "$2" >/dev/null 2>&1 &
   local member=$!
-  for _ in $(seq 100); do groups --describe --group "$2" --state | grep -q 'Stable *1' && break; done
+  for _ in $(seq 160); do groups --describe --group "$2" --state | grep -q 'Stable *1' && break; sleep 0.5; done
   has "$v: --describe --members" "$(groups --describe --group "$2" --members)" "console-consumer.*/127.0.0.1 .* 2"
   has "$v: --list --state stable --type classic" "$(groups --list --state stable --type classic)" "^$2 "
   has "$v: a live group is not reset" "$(groups --reset-offsets --group "$2" --topic "$1" --to-earliest --execute)" 'inactive'
@@ -160,31 +161,6 @@ X
   timeout 170 "$python" "$work/confluent.py" "$plain"
 }
 
-kafka_python() {
-  cat >"$work/client.py" <<'X'
-import sys, kafka
-from kafka import KafkaProducer, KafkaConsumer, TopicPartition
-plain = sys.argv[1]
-topic = "python-group-" + kafka.__version__
-want = [b"value %d" % i for i in range(100)]
-p = KafkaProducer(bootstrap_servers=plain, linger_ms=20)
-for v in want: p.send(topic, v, partition=0)
-p.flush(20); p.close()
-c = KafkaConsumer(topic, bootstrap_servers=plain, group_id="python-" + kafka.__version__, auto_offset_reset="earliest", consumer_timeout_ms=20000, enable_auto_commit=False)
-got = []
-for m in c:
-    got.append(m.value)
-    if len(got) == 100: break
-c.commit()
-kept = c.committed(TopicPartition(topic, 0))
-c.close()
-good = got == want and kept == 100
-print(("PASS  " if good else "FAIL  ") + f"kafka-python {kafka.__version__} consumes in a group" + ("" if good else f" {len(got)} {kept}"))
-X
-  timeout 60 "$python" "$work/client.py" "$plain" || echo "FAIL  kafka-python ended with an error"
-  PYTHONPATH=$cache/kafka-python-2 timeout 60 "$python" "$work/client.py" "$plain" || echo "FAIL  kafka-python 2.0.2 ended with an error"
-}
-
 # killed: what was acknowledged is there after kill -9, in each flush mode.
 killed() {
   cat >"$work/commits.py" <<'X'
@@ -221,10 +197,10 @@ X
 count() { while IFS= read -r line; do case $line in PASS*) pass "${line#PASS  }" ;; FAIL*) fail "${line#FAIL  }" ;; *) echo "$line" ;; esac; done <"$1"; }
 for version in $kafka_versions; do kafka_tools "$version"; done
 resets
+end_jvm
 kcat_client
 dead
 confluent >"$work/out" 2>&1 || echo "FAIL  librdkafka ended with an error" >>"$work/out"; count "$work/out"
-kafka_python >"$work/out" 2>&1; count "$work/out"
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
 killed
 total

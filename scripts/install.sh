@@ -23,7 +23,7 @@ need mmdebstrap mmdebstrap
 need unzip unzip
 need busybox busybox-static
 need mvn maven
-need javac default-jdk-headless # scripts/tools/CommandLines.java is run from its source
+need javac default-jdk-headless
 need python3 python3
 need npm npm # with node
 need g++ g++ # builds the codec of kafkajs-lz4

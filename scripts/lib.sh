@@ -168,7 +168,9 @@ one_jvm() {
   end_jvm
   rm -f "$work/argv" "$work/answers"
   mkfifo "$work/argv" "$work/answers"
-  java "${java_options[@]}" -cp "$cache/kafka-$1/*" "$root/scripts/tools/CommandLines.java" <"$work/argv" >"$work/answers" 2>"$work/jvm.log" &
+  local main=$root/scripts/tools/CommandLines.java
+  [ "$main" -nt "$cache/clients/programs/CommandLines.class" ] || main=CommandLines
+  java "${java_options[@]}" -cp "$cache/kafka-$1/*:$cache/clients/programs" "$main" <"$work/argv" >"$work/answers" 2>"$work/jvm.log" &
   jvm_pid=$! jvm_version=$1
   exec 7>"$work/argv" 8<"$work/answers"
   quick topics --version >/dev/null # so that no timed check includes the start of the JVM

@@ -11,6 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 length=${SOAK:-1} logs=dist/soak
 unset SOAK # each part says whether it wants the long variants of its tests
+export ALL_CLIENTS=1
 
 # These mostly wait, so they share the machine. The longest come first.
 shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd power-cuts kills'
@@ -43,7 +44,7 @@ run_part() {
   fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
-  old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls' scripts/e2e.sh ;;
+  old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls kafka-configs throttled smoke' scripts/e2e.sh ;;
   dist) make dist ;;
   rates) RATE_SECONDS=$rate_seconds LEVEL_SECONDS=$rate_seconds scripts/rates.sh ;;
   kills) KILLS=$kills scripts/kills.sh ;;

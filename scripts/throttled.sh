@@ -6,6 +6,7 @@
 
 version=${kafka_versions##* } python=$cache/venv/bin/python
 clients=(kcat librdkafka python3 python2 kgo java)
+levels_run=0
 go build -C "$root" -o "$work/kgoproduce" ./test/bench/kgoproduce || exit 1
 for c in "${clients[@]}"; do printf '{"username":"%s","authType":"plain","plainPassword":"secret"}\n' "$c"; done | paste -sd, |
   sed 's/.*/{"version":1,"users":[&]}/' >"$work/credentials.json"
@@ -45,6 +46,9 @@ scrape() { curl -s "http://$http/metrics" >"$work/metrics"; }
 level() {
   local name=$1 kind=$2 c told decided throttles=() pids=()
   shift 2
+  # Only the soak runs every client at every level.
+  [ -n "${ALL_CLIENTS:-}" ] || local clients=("${clients[levels_run % ${#clients[@]}]}")
+  levels_run=$((levels_run + 1))
   scrape
   decided=$(count_of kaasd_quota_checks_total "level=\"$name\",outcome=\"throttled\",quota=\"produce\"")
   for c in "${clients[@]}"; do

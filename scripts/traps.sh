@@ -161,7 +161,7 @@ another named "NAMED://$host,SIX://$six" --listener-security-protocol-map NAMED:
 seq 100 | kcat -b "$restarted" -P -t over -p 0
 running=()
 beside() { "${@:2}" >"$work/$1.out" 2>"$work/$1.err" & running+=($!); }
-beside java java "${java_options[@]}" -cp "$cache/kafka-$version/*:$cache/kafka-clients-$version/*" "$root/scripts/traps/Traps.java" "$plain" "$quiet" "$idle" "$restarted" "$work"
+beside java java "${java_options[@]}" -cp "$cache/kafka-$version/*:$cache/kafka-clients-$version/*:$cache/clients/programs" Traps "$plain" "$quiet" "$idle" "$restarted" "$work"
 beside rdk "$python" "$root/scripts/traps/librdkafka.py" "$plain" "$quiet" "$idle" "$restarted" "$work"
 beside counts counted
 beside renewing renewing

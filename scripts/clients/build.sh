@@ -18,3 +18,12 @@ for version in 3.6.2 3.9.2 4.0.0 4.4.0; do
   mkdir -p "$classes"
   javac -d "$classes" -cp "$cache/kafka-clients-$version/*" "$source"
 done
+
+# The other Java programs of the tests. Flink's has jars of its own.
+mapfile -t sources < <(find "$root"/{scripts/tools,scripts/traps,test/e2e} -name '*.java' ! -name FlinkSink.java)
+classes=$cache/clients/programs
+for source in "${sources[@]}"; do
+  [ "$classes/$(basename "$source" .java).class" -nt "$source" ] && continue
+  javac -J-XX:TieredStopAtLevel=1 -nowarn -proc:none -d "$classes" -cp "$cache/kafka-4.4.0/*:$cache/kafka-streams-4.4.0/*" "${sources[@]}"
+  break
+done

@@ -235,7 +235,7 @@ func (s *backupSite) awaitRecords(member *harness.Process, records []*kgo.Record
 }
 
 func (s *backupSite) configs(args ...string) string {
-	return harness.Run(s.t, harness.Tool("ConfigCommand", append(args, "--bootstrap-server", s.Address, "--client", "greedy")...))
+	return harness.RunTool(s.t, "ConfigCommand", append(args, "--bootstrap-server", s.Address, "--client", "greedy")...)
 }
 
 func (s *backupSite) lastBackup(kind string) float64 {

@@ -38,8 +38,8 @@ func TestCompactedTopic(t *testing.T) {
 		t.Errorf("produce without a key: got %v, want INVALID_RECORD", err)
 	}
 
-	harness.Run(t, harness.Tool("ConfigCommand", append(broker.OperatorFlags(t), "--alter", "--broker-defaults",
-		"--add-config", "log.cleaner.threads=2,log.cleaner.backoff.ms=50")...))
+	harness.RunTool(t, "ConfigCommand", append(broker.OperatorFlags(t), "--alter", "--broker-defaults",
+		"--add-config", "log.cleaner.threads=2,log.cleaner.backoff.ms=50")...)
 	var got string
 	if err := broker.WaitUntil(func() bool {
 		got = harness.Run(t, exec.Command("kcat", "-b", broker.Address, "-Ceq", "-t", "table", "-f", `Offset:%o\t%k\t%s\n`))

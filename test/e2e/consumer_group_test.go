@@ -192,7 +192,9 @@ func (b *groupBroker) tool(commandLine string) *exec.Cmd {
 
 func (b *groupBroker) wantToolOutput(commandLine, pattern string) {
 	b.t.Helper()
-	if out := harness.Run(b.t, b.tool(commandLine)); !regexp.MustCompile(pattern).MatchString(out) {
+	words := strings.Fields(commandLine + " --bootstrap-server " + b.Address)
+	out := harness.RunTool(b.t, words[0], words[1:]...)
+	if !regexp.MustCompile(pattern).MatchString(out) {
 		b.t.Errorf("%s: output does not match %q:\n%s", commandLine, pattern, out)
 	}
 }

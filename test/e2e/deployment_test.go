@@ -49,7 +49,7 @@ func TestKafkaDeployment(t *testing.T) {
 			config := writeClientConfig(t, dir, tt.protocol, tt.user)
 			connection := []string{"--bootstrap-server", b.Address, "--command-config", config}
 
-			harness.Run(t, harness.Tool("ConfigCommand", append(connection, "--alter", "--user", tt.user, "--add-config", "producer_byte_rate=10240")...))
+			harness.RunTool(t, "ConfigCommand", append(connection, "--alter", "--user", tt.user, "--add-config", "producer_byte_rate=10240")...)
 			if out := harness.Run(t, harness.Command(binary, append([]string{"quota", "describe", "--user", tt.user}, connection...)...)); !strings.Contains(out, "10 KiB/s") {
 				t.Errorf("kaasd quota describe: got %q, want 10 KiB/s", out)
 			}

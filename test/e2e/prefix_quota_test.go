@@ -46,7 +46,7 @@ func TestPodsShareAPrefixQuota(t *testing.T) {
 		"--entity-type users --entity-type clients": "",
 	} {
 		var got []string
-		output := harness.Run(t, harness.Tool("ConfigCommand", strings.Fields("--describe --bootstrap-server "+b.Address+" "+types)...))
+		output := harness.RunTool(t, "ConfigCommand", strings.Fields("--describe --bootstrap-server "+b.Address+" "+types)...)
 		for line := range strings.Lines(output) {
 			if strings.Contains(line, "configs for") {
 				got = append(got, strings.TrimSpace(line))

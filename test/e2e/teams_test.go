@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/clientfile"
 	"kaasd/internal/kafka"
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // Two teams share brokers that kaasd init has configured. One is limited, tames its noisy
@@ -29,6 +30,9 @@ func TestTwoTeams(t *testing.T) {
 	t.Parallel()
 	for name, brokers := range map[string]int{"single node": 1, "cluster": 3} {
 		t.Run(name, func(t *testing.T) {
+			if brokers > 1 {
+				soak.Only(t)
+			}
 			t.Parallel()
 			s := startTeams(t, brokers)
 			s.kaasd("admin", "tenant create shop --produce 20MiB")
@@ -115,7 +119,7 @@ func (s *teams) kaasd(user, line string) string {
 func (s *teams) kafkaConfigs(user, line string) string {
 	s.t.Helper()
 	args := append(strings.Fields(line), "--bootstrap-server", s.address, "--command-config", s.login(user))
-	return harness.Run(s.t, harness.Tool("ConfigCommand", args...))
+	return harness.RunTool(s.t, "ConfigCommand", args...)
 }
 
 func (s *teams) connect(user string, options ...kgo.Opt) *client.Cluster {

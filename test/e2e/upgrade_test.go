@@ -86,6 +86,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 				continue
 			}
 			t.Run(version+"/"+d.name, func(t *testing.T) {
+				if !d.rollBack && d.name != "Apache" { // the others differ from it only in their variables
+					soak.Only(t)
+				}
 				t.Parallel()
 				s := newSite(t, d)
 				s.start(old)
@@ -374,8 +377,8 @@ func (s *site) throttleProducerWithoutAcks(admin *kadm.Client) {
 	t, clients := s.t, filepath.Join(harness.Root(), "scripts", "clients")
 	_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "logs")
 	harness.Must(t, err)
-	harness.Run(t, harness.Tool("ConfigCommand", "--bootstrap-server", s.address, "--alter",
-		"--entity-type", "clients", "--entity-name", clientID, "--add-config", "producer_byte_rate=10000"))
+	harness.RunTool(t, "ConfigCommand", "--bootstrap-server", s.address, "--alter",
+		"--entity-type", "clients", "--entity-name", clientID, "--add-config", "producer_byte_rate=10000")
 	common := []string{"--bootstrap-server", s.address, "--topic", "logs", "--records", fmt.Sprint(records)}
 	harness.Run(t, harness.Command(harness.Cache("venv", "bin", "python"),
 		slices.Concat([]string{filepath.Join(clients, "python", "confluent.py"), "produce", "--acks", "0"}, common)...))

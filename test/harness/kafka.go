@@ -35,17 +35,6 @@ var QuickJVM = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:CICompilerCo
 // for benchmarks.
 var ServerJVM = []string{"-Xms1g", "-Xmx1g", "-XX:+UseG1GC"}
 
-// Java returns the command that runs a main class or source file with QuickJVM.
-func Java(classPath, main string, args ...string) *exec.Cmd {
-	return Command("java", slices.Concat(QuickJVM, []string{"-cp", classPath, main}, args)...)
-}
-
-// Tool returns the command for a class in org.apache.kafka.tools, such as
-// ConfigCommand, which kafka-configs.sh runs.
-func Tool(class string, args ...string) *exec.Cmd {
-	return Java(KafkaClassPath(), "org.apache.kafka.tools."+class, args...)
-}
-
 // Run runs cmd and returns its output. It fails the test unless the exit status is 0.
 func Run(t testing.TB, cmd *exec.Cmd) string {
 	t.Helper()

@@ -113,8 +113,8 @@ func TestQuotaFromKafkaConfigsThrottlesOnEveryBroker(t *testing.T) {
 	t.Parallel()
 	f := &flow{name: "billing"}
 	c := startCluster(t, []string{f.name})
-	harness.Run(t, harness.Tool("ConfigCommand", "--bootstrap-server", c.Node(2).Address, "--alter",
-		"--entity-type", "clients", "--entity-name", f.name, "--add-config", fmt.Sprint("producer_byte_rate=", limit)))
+	harness.RunTool(t, "ConfigCommand", "--bootstrap-server", c.Node(2).Address, "--alter",
+		"--entity-type", "clients", "--entity-name", f.name, "--add-config", fmt.Sprint("producer_byte_rate=", limit))
 	for partition := range int32(3) {
 		f.produce(t, c, partition)
 	}

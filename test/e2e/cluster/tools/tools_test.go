@@ -29,7 +29,7 @@ func TestToolsMoveAndReadPartitions(t *testing.T) {
 		return append(strings.Fields(line), "--bootstrap-server", c.Nodes[calls%len(c.Nodes)].Address)
 	}
 	kaasd := func(line string) string { return harness.Run(t, harness.Command(c.Binary, arguments(line)...)) }
-	kafka := func(class, line string) string { return harness.Run(t, harness.Tool(class, arguments(line)...)) }
+	kafka := func(class, line string) string { return harness.RunTool(t, class, arguments(line)...) }
 
 	kaasd("topic create orders --partitions 3 --replication-factor 5 --config min.insync.replicas=4")
 	harness.Must(t, match(kaasd("topic list"), `orders\s+3\s+3`)) // a replica on each broker
