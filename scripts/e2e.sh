@@ -16,7 +16,7 @@ PATH=$logs/bin:$PATH
 run_suite() {
   local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
   # These suites measure rates or timeouts, so the others yield the CPU to them.
-  case $1 in rates | timings | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
+  case $1 in rates | timings | traps | groups | kafka-configs | throttled*) niceness=0 ;; esac
   # "make soak" repeats the suites with the tools of Kafka 4.0.0.
   export VERSIONS=${VERSIONS:-4.4.0}
   printf '\n-- %s\n' "$1" >"$log"
@@ -35,7 +35,7 @@ PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|arm64|docker|p
 export PACKAGES
 
 # The longest suites come first.
-for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls kills image cluster-faults timings}; do
+for suite in ${SUITES:-go-suite rates groups clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls cluster-faults timings}; do
   case $suite in cluster-faults | timings) wait ;; esac # these run alone
   while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
   run_suite "$suite" &

@@ -54,8 +54,8 @@ jars() {
 }
 for version in 4.0.0 4.4.0; do jars "kafka-$version" tools/pom.xml $version; done
 for version in 3.6.2 3.9.2 4.0.0 4.4.0; do jars "kafka-clients-$version" clients/java/pom.xml $version; done
-jars kafka-streams-4.4.0 streams/pom.xml 4.4.0
-jars kafka-connect-4.0.0 connect/pom.xml 4.0.0
+jars kafka-streams-4.4.0 ../test/e2e/apps/testdata/streams/pom.xml 4.4.0
+jars kafka-connect-4.0.0 ../test/e2e/apps/testdata/connect/pom.xml 4.0.0
 
 # once FOLDER LIST COMMAND...: COMMAND, unless FOLDER is there as LIST wants it.
 once() {

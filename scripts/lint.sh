@@ -29,8 +29,8 @@ fetch_jars() {
 }
 
 fetch_linters() {
-  fetch_jars scripts/streams/pom.xml "$jars"
-  fetch_jars scripts/flink/pom.xml "$flink_jars"
+  fetch_jars test/e2e/apps/testdata/streams/pom.xml "$jars"
+  fetch_jars test/e2e/apps/testdata/flink/pom.xml "$flink_jars"
   [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
   "$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
   cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"

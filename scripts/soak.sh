@@ -14,13 +14,13 @@ unset SOAK # each part says whether it wants the long variants of its tests
 export ALL_CLIENTS=1
 
 # These mostly wait, so they share the machine. The longest come first.
-shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd power-cuts kills'
+shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd power-cuts'
 # These need every core, or measure time.
 alone='rates tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
-rate_seconds=10 kills=20 fuzz_time=3s
+rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
-  rate_seconds=60 kills=100 fuzz_time=2m
+  rate_seconds=60 fuzz_time=2m
 fi
 parts=${SUITES:-$shared $alone}
 unset SUITES
@@ -47,7 +47,6 @@ run_part() {
   old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls kafka-configs throttled smoke' scripts/e2e.sh ;;
   dist) make dist ;;
   rates) RATE_SECONDS=$rate_seconds LEVEL_SECONDS=$rate_seconds scripts/rates.sh ;;
-  kills) KILLS=$kills scripts/kills.sh ;;
   matrix | floods | logincost) "scripts/$1.sh" ;;
   fetch-cost) make bench-compare ARGS='-workloads librdkafka-group -brokers kaasd,kafka -length 5s -max-cpu 1.25' ;;
   fuzz) scripts/fuzz.sh "${FUZZ_TIME:-$fuzz_time}" ;;

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // guideShell stands in for the second terminal. It skips Kafka's tools, and replaces
@@ -33,6 +34,22 @@ kafka-producer-perf-test.sh() { :; }
 htpasswd() { perl -nle 'print "prometheus:", crypt($_, q($2b$04$abcdefghijklmnopqrstuu))'; }
 `
 
+// These replace the stand-ins of guideShell.
+const (
+	realKafkaConfigs = `kafka-configs.sh() { "${configCommand[@]}" "$@"; }` + "\n"
+	realKafkaTools   = realKafkaConfigs +
+		`kafka-producer-perf-test.sh() { "${configCommand[@]/%ConfigCommand/ProducerPerformance}" "$@"; }` + "\n"
+)
+
+// steadyRate matches the report of Kafka's load generator under 1 MiB/s. Only the soak has an idle
+// machine, on which it reaches the limit. The mean includes the burst.
+func steadyRate() string {
+	if soak.On {
+		return `records sent.*\n.*\(0\.9[789] MB/sec\).*\n.*records sent`
+	}
+	return `(?m)^16384 records sent.*\((0\.\d\d|1\.0\d) MB/sec\)`
+}
+
 // TestGuides runs the shell blocks of each guide in order, on free loopback ports.
 func TestGuides(t *testing.T) {
 	t.Parallel()
@@ -40,11 +57,10 @@ func TestGuides(t *testing.T) {
 	const shared = "kaasd init\nkaasd start kaasd.yaml\nkaasd profile save admin --command-config admin.properties\n"
 	const shop = "kaasd tenant create shop --profile admin\nkaasd profile save shop --command-config shop.properties\n" +
 		"kaasd topic create shop.orders --profile shop\n"
-	const realKafkaConfigs = `kafka-configs.sh() { "${configCommand[@]}" "$@"; }` + "\n"
+	const anonymousProducer = `\{client_id="",quota="produce",user="ANONYMOUS"\} [1-9]`
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
 	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
-	binary := harness.Binary(t)
 	for _, guide := range []struct {
 		page, setup string // "page#Heading" selects one section
 		want        []string
@@ -52,7 +68,11 @@ func TestGuides(t *testing.T) {
 		{"README#Share a broker among teams", realKafkaConfigs, []string{
 			`namespace +true`, `created topic orders`, `Completed updating config`, `produced .*\(14\.0 MiB\)`, `\nloader +shop +1 `,
 		}},
-		{"getting-started", defaults, []string{
+		{"getting-started", defaults + realKafkaTools, []string{
+			`producer_byte_rate +none +-> 1 MiB/s`, `produce +1 MiB/s +user +override`, `added alice`,
+			`limit_bytes_per_second` + anonymousProducer, `bytes_total` + anonymousProducer,
+			`throttled_requests_total` + anonymousProducer, `throttle_seconds_total` + anonymousProducer,
+			`Completed updating config for user ANONYMOUS`, `user-principal 'alice' are .*consumer_byte_rate=2097152.0`, steadyRate(),
 			`produced .* throttled for`, `produced 1 record to orders`, `alice +1 MiB/s +2 MiB/s`, `connection +50/s +ip-default`,
 			`kaasd_group_lag\{group="billing",topic="orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
 		}},
@@ -82,28 +102,63 @@ func TestGuides(t *testing.T) {
 	} {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()
-			script := "export KAASD_HTTP_LISTEN=localhost:9404\nlisten=localhost:9092\n" + guide.setup
+			script := guide.setup
 			for _, block := range blocks.FindAllStringSubmatch(readGuide(t, guide.page), -1) {
 				isShell := block[1] != "yaml" && block[1] != "text"
-				if isShell && !uploader.MatchString(block[2]) && command.MatchString(block[2]) {
+				isRealTool := strings.HasPrefix(block[2], "kafka-") && strings.Contains(guide.setup, realKafkaTools)
+				canRun := isRealTool || command.MatchString(block[2])
+				if isShell && canRun && !uploader.MatchString(block[2]) {
 					script += block[2]
 				}
 			}
-			script = strings.ReplaceAll(script, "--duration 15s", "--duration 3s")
-			for _, port := range []string{":9092", ":9093", ":9094", ":9404"} {
-				address := harness.FreeAddress()
-				script = strings.NewReplacer("localhost"+port, address, "//"+port, "//"+address).Replace(script)
-			}
-			cmd := harness.Command("bash", append([]string{"-c", guideShell + script, "guide"}, harness.Tool("ConfigCommand").Args...)...)
-			cmd.Dir = t.TempDir()
-			cmd.Env = append(cmd.Env, "BINARY="+binary, "XDG_CONFIG_HOME="+t.TempDir())
-			out := harness.Run(t, cmd)
-			for _, want := range guide.want {
-				if !regexp.MustCompile(want).MatchString(out) {
-					t.Errorf("no match for %s in:\n%s", want, out)
-				}
-			}
+			runGuide(t, strings.ReplaceAll(script, "--duration 15s", "--duration 3s"), guide.want...)
 		})
+	}
+}
+
+// TestQuotaTutorialOutput in cmd/kaasd checks the page's other steps.
+func TestQuotaTutorialWithKafkasTools(t *testing.T) {
+	t.Parallel()
+	page := readGuide(t, "quotas#Quotas for a team, step by step")
+	find := func(pattern string) (text string) {
+		for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(page, -1) {
+			text += match[1]
+		}
+		if text == "" {
+			t.Fatalf("the page has no match for %s", pattern)
+		}
+		return text
+	}
+	// With small batches, a producer on a busy machine is too slow to use up the burst.
+	script := realKafkaTools + "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n" +
+		find(`^\$ ((\(umask|kaasd user add|kaasd start) .*\n)`) + find("^(kafka-configs.sh [^`]*)") +
+		find(`^\$ (kaasd start .*\n)\$`) + "kaasd quota describe\n" +
+		find("^(cat >alice.properties [^`]*)\n") + " batch.size=524288 linger.ms=1000\n" +
+		"kaasd quota top --once\ncurl -s localhost:9404/metrics | grep kaasd_quota_entity\n"
+	runGuide(t, script,
+		`(?s)default config for users.*for user bob.*for user alice.*default config for ips.*for ip 10\.0\.0\.7`,
+		regexp.QuoteMeta(find(`^\$ kaasd quota describe\n([^$]*)`)),
+		`(?m)^produce +alice +loadgen +- +1 MiB/s `,
+		// The 6 MiB beyond the burst take six seconds, less one for the last request.
+		`(?m)^16384 records sent.*\(([0-2]\.\d\d|3\.[01]\d|3\.20) MB/sec\)`,
+		`(?m)^kaasd_quota_entity_throttle_seconds_total\{client_id="loadgen",quota="produce",user="alice"\} ([1-6]|[0-6]\.\d+)$`)
+}
+
+// runGuide runs a script in guideShell, on free loopback ports. Its output must match each pattern.
+func runGuide(t *testing.T, script string, patterns ...string) {
+	script = "export KAASD_HTTP_LISTEN=localhost:9404\nlisten=localhost:9092\n" + script
+	for _, port := range []string{":9092", ":9093", ":9094", ":9095", ":9404"} {
+		address := harness.FreeAddress()
+		script = strings.NewReplacer("localhost"+port, address, "//"+port, "//"+address).Replace(script)
+	}
+	cmd := harness.Command("bash", append([]string{"-c", guideShell + script, "guide"}, harness.Tool("ConfigCommand").Args...)...)
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(cmd.Env, "BINARY="+harness.Binary(t), "XDG_CONFIG_HOME="+t.TempDir())
+	out := harness.Run(t, cmd)
+	for _, want := range patterns {
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("no match for %s in:\n%s", want, out)
+		}
 	}
 }
 

@@ -211,6 +211,13 @@ func runSingleNode(t testing.TB, users, flags []string) *Broker {
 	t.Helper()
 	b := NewBroker(Binary(t), t.TempDir(), flags...)
 	b.Users = users
+	b.Run(t)
+	return b
+}
+
+// Run starts the broker, and kills it when the test ends. The test fails if the broker crashes.
+func (b *Broker) Run(t testing.TB) {
+	t.Helper()
 	if err := b.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -218,7 +225,6 @@ func runSingleNode(t testing.TB, users, flags []string) *Broker {
 		b.Kill()
 		b.report(t, "broker")
 	})
-	return b
 }
 
 // InCluster reports whether the broker runs in cluster mode.

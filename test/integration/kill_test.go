@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -13,15 +11,21 @@ import (
 	"time"
 
 	"kaasd/test/harness"
+	"kaasd/test/released"
+	"kaasd/test/soak"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// runKillable runs a broker process in the flush mode that KAASD_FLUSH selects.
-func runKillable(t *testing.T, quotaModel string) *harness.Broker {
+// runKillable runs this test binary as a broker process.
+func runKillable(t *testing.T, quotaModel, flush string) *harness.Broker {
 	t.Helper()
-	return harness.RunBroker(t, "--log-flush", cmp.Or(os.Getenv("KAASD_FLUSH"), "interval"),
+	self := newProgram(t, released.Current)
+	b := harness.NewBroker(self.binary, t.TempDir(), "--log-flush", flush,
 		"--num-partitions", strconv.Itoa(killPartitions), "--quota-model", quotaModel)
+	b.Launcher = append([]string{"env"}, self.env...)
+	b.Run(t)
+	return b
 }
 
 // ackTracker records what one producer sent and which records were acknowledged.
@@ -39,24 +43,21 @@ func (l *ackTracker) ack(n uint64) {
 
 const killTopic, killPartitions = "killed", 4
 
-// killCount returns how many times a test kills the broker. KAASD_KILLS overrides it.
-func killCount(t *testing.T) int {
-	t.Helper()
-	text := os.Getenv("KAASD_KILLS")
-	if text == "" {
-		return repetitions(2, 20)
+// killCount returns how many times a test kills the broker in one flush mode.
+func killCount() int {
+	if soak.Long {
+		return 100
 	}
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatalf("KAASD_KILLS=%q: %v", text, err)
-	}
-	return n
+	return repetitions(2, 20)
 }
 
 func TestKill(t *testing.T) {
-	kills := killCount(t)
-	k := runKillable(t, "user")
+	for _, flush := range []string{"os", "interval", "always"} {
+		t.Run(flush, func(t *testing.T) { killUnderLoad(t, runKillable(t, "user", flush), killCount()) })
+	}
+}
 
+func killUnderLoad(t *testing.T, k *harness.Broker, kills int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	trackers := make([]*ackTracker, killPartitions)

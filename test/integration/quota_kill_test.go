@@ -113,7 +113,7 @@ func (a *alterer) take(described quotasByEntity) quotasByEntity {
 // After SIGKILL, acknowledged alterations are present, and a request in flight is applied
 // to all of its entities or to none.
 func TestQuotasSurviveKill(t *testing.T) {
-	k := runKillable(t, "kafka")
+	k := runKillable(t, "kafka", "interval")
 	user, anyUser := named(kafka.EntityUser, "u\xff"), defaultOf(kafka.EntityUser)
 	client, anyClient := named(kafka.EntityClientID, "c"), defaultOf(kafka.EntityClientID)
 	ip := func(address string) []message.AlterClientQuotasEntity {
@@ -125,7 +125,7 @@ func TestQuotasSurviveKill(t *testing.T) {
 		newAlterer(entityOf(user, client), entityOf(user, anyClient), entityOf(anyUser, client), entityOf(anyUser, anyClient)),
 		newAlterer(ip("127.0.0.1"), ip("10.0.0.1"), ip("::1"), entityOf(defaultOf(kafka.EntityIP))),
 	}
-	kills := killCount(t)
+	kills := 3 * killCount()
 	for kill := range kills {
 		var alterers sync.WaitGroup
 		for _, a := range all {

@@ -21,7 +21,7 @@ func TestFlinkSinkOutlastsTheBudgetAndRecovers(t *testing.T) {
 	soak.Only(t)
 	const records, timeoutMs = 9000, "5000"
 	jars, classes := harness.Cache("flink"), t.TempDir()
-	harness.Run(t, harness.Command("mvn", "-q", "-B", "-f", filepath.Join(harness.Root(), "scripts/flink/pom.xml"),
+	harness.Run(t, harness.Command("mvn", "-q", "-B", "-f", filepath.Join(harness.Root(), "test/e2e/apps/testdata/flink/pom.xml"),
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars))
 	classPath := classes + ":" + filepath.Join(jars, "*")
 	harness.Run(t, harness.Command("javac", "-proc:none", "-cp", classPath, "-d", classes, "testdata/FlinkSink.java"))

@@ -86,7 +86,7 @@ func TestLoginExamples(t *testing.T) {
 		{"Node", variables + `ln -s "$CACHE/node/node_modules"; node app.mjs`, false},
 		{"Go", variables + `go run -C "$ROOT" "$PWD/app.go"`, true},
 		{"Spring", loginExample(t, "spring.kafka") + `
-			mvn -q -B -f "$ROOT/scripts/spring/pom.xml" dependency:copy-dependencies -DoutputDirectory="$CACHE/spring"
+			mvn -q -B -f "$ROOT/test/e2e/apps/testdata/spring/pom.xml" dependency:copy-dependencies -DoutputDirectory="$CACHE/spring"
 			javac -proc:none -cp "$CACHE/spring/*" App.java
 			java -XX:TieredStopAtLevel=1 -cp ".:$CACHE/spring/*" App`, true},
 	} {

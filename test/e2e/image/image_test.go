@@ -14,8 +14,12 @@ import (
 	"kaasd/test/soak"
 )
 
-func TestCompat(t *testing.T) {
+func TestImages(t *testing.T) {
 	startPodman(t)
+	t.Run("plain/metadata", testMetadata)
+	t.Run("plain/confined", testConfined)
+	t.Run("plain/no settings", testNoSettings)
+	t.Run("plain/volumes", testVolumes)
 	t.Run("compose", testCompose)
 	t.Run("variables", testVariables)
 	t.Run("init scripts", testInitScripts)

@@ -15,7 +15,10 @@ import (
 	"kaasd/test/soak"
 )
 
-const compat = "localhost/kaasd-compat:e2e"
+const (
+	plain  = "localhost/kaasd:e2e"
+	compat = "localhost/kaasd-compat:e2e"
+)
 
 func run(t *testing.T, name string, args ...string) string {
 	t.Helper()
@@ -36,13 +39,13 @@ func write(t *testing.T, path, text string) {
 	harness.Must(t, os.WriteFile(path, []byte(text), 0o755))
 }
 
-// startPodman points the environment at a new store and its API socket, and builds the image there.
+// startPodman points the environment at a new store and its API socket, and builds the images there.
 func startPodman(t *testing.T) {
 	dir := t.TempDir()
 	base := filepath.Join(dir, "base.tar")
 	var mounts []string // of every container
 	build := []string{"build", "--isolation=chroot", "--pull=never", "--format=docker", "--platform=linux/amd64",
-		"--layers=false", "--target=compat", "-t", compat, "-v", harness.Cache("kafka-"+harness.KafkaVersion) + ":/jars:ro"}
+		"--layers=false", "-v", harness.Cache("kafka-"+harness.KafkaVersion) + ":/jars:ro"}
 	// The stand-ins lack this machine's certificates and mirrors, so the build gets full caches.
 	prepare(t, "go", "-C", harness.Root(), "mod", "download")
 	if soak.On {
@@ -91,7 +94,12 @@ network_config_dir = "%[2]s/networks"
 	for _, mount := range mounts {
 		build = append(build, "-v", mount)
 	}
-	prepare(t, "podman", append(build, harness.Root())...)
+	prepare(t, "podman", append(build, "--target=compat", "-t", compat, harness.Root())...)
+
+	write(t, dir+"/static/etc/passwd", "nonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n")
+	run(t, "tar", "-C", dir+"/static", "-cf", base, ".")
+	run(t, "podman", "import", "-q", base, "gcr.io/distroless/static-debian13:nonroot")
+	prepare(t, "podman", append(build, "--build-arg=VERSION=e2e", "--build-arg=REVISION=e2e-revision", "-t", plain, harness.Root())...)
 
 	service, err := harness.Start(exec.Command("podman", "system", "service", "--time=0", os.Getenv("DOCKER_HOST")))
 	harness.Must(t, err)
