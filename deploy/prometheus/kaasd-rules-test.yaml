@@ -833,6 +833,31 @@ tests:
               summary: transactional IDs take over 80% of their memory budget on a
               description: When it is full, idle IDs expire early and new tenants get few. kaasd_tenant_usage names the holders.
               runbook: docs/alerts.md#kaasdtransactionalidsfilling
+  - name: KaasdGroupLosingRecords for a stopped and a slow group, but not for an old trim
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_group_deleted_unread_records{instance="a",group="stopped",topic="orders"}', values: '0x20 4900x30'}
+      - {series: 'kaasd_group_deleted_unread_records{instance="a",group="slow",topic="orders"}', values: '0x20 700 0x29'}
+      - {series: 'kaasd_group_deleted_unread_records{instance="a",group="trimmed",topic="orders"}', values: '_x15 90x3 stale _ 90x30'}
+      - {series: 'kaasd_group_deleted_unread_records{instance="a",group="resumed",topic="orders"}', values: '90x20 0x30'}
+      - {series: 'kaasd_group_deleted_unread_records{instance="a",group="_other",topic="orders"}', values: '0+9x50'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdGroupLosingRecords
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, group: stopped, topic: orders}
+            exp_annotations:
+              summary: group stopped is losing records of orders
+              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              runbook: docs/alerts.md#kaasdgrouplosingrecords
+          - exp_labels: {severity: warning, instance: a, group: slow, topic: orders}
+            exp_annotations:
+              summary: group slow is losing records of orders
+              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              runbook: docs/alerts.md#kaasdgrouplosingrecords
+      - eval_time: 40m
+        alertname: KaasdGroupLosingRecords
+        exp_alerts: []
   - name: KaasdSharedLimitThrottling
     interval: 1m
     input_series:

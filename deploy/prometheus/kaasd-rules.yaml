@@ -192,6 +192,16 @@ groups:
           summary: consumer group {{ $labels.kind }} on {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory budget
           description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
           runbook: docs/alerts.md#kaasdgroupsnearlyfull
+      - alert: KaasdGroupLosingRecords
+        # Any rise counts, because a slow consumer skips ahead after each loss and the gauge returns to 0.
+        expr: |-
+          max by (instance, group, topic) (changes(kaasd_group_deleted_unread_records{group!="_other"}[15m])
+            > resets(kaasd_group_deleted_unread_records[15m]))
+        labels: {severity: warning}
+        annotations:
+          summary: group {{ $labels.group }} is losing records of {{ $labels.topic }}
+          description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+          runbook: docs/alerts.md#kaasdgrouplosingrecords
       - alert: KaasdLastStableOffsetStalled
         expr: kaasd_last_stable_offset_stall_seconds > 900
         for: 5m

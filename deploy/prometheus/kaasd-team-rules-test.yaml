@@ -110,6 +110,30 @@ tests:
               summary: group billing is falling behind on orders
               description: Its lag is above 1,000 records, and has grown for 15 minutes.
               runbook: docs/alerts.md#alerts-for-a-team
+  - name: KaasdTeamLosingRecords for a stopped and a slow group, but not for an old trim
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_team_group_deleted_unread_records{tenant="shop",group="stopped",topic="orders"}', values: '0x20 4900x30'}
+      - {series: 'kaasd_team_group_deleted_unread_records{tenant="shop",group="slow",topic="orders"}', values: '0x20 700 0x29'}
+      - {series: 'kaasd_team_group_deleted_unread_records{tenant="shop",group="trimmed",topic="orders"}', values: '_x15 90x3 stale _ 90x30'}
+      - {series: 'kaasd_team_group_deleted_unread_records{tenant="shop",group="resumed",topic="orders"}', values: '90x20 0x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdTeamLosingRecords
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, group: stopped, topic: orders}
+            exp_annotations:
+              summary: group stopped is losing records of orders
+              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              runbook: docs/alerts.md#alerts-for-a-team
+          - exp_labels: {severity: warning, tenant: shop, group: slow, topic: orders}
+            exp_annotations:
+              summary: group slow is losing records of orders
+              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              runbook: docs/alerts.md#alerts-for-a-team
+      - eval_time: 40m
+        alertname: KaasdTeamLosingRecords
+        exp_alerts: []
   - name: a stopped exporter, a missing status and missing lag
     interval: 1m
     input_series:

@@ -37,6 +37,16 @@ groups:
           summary: group {{ $labels.group }} is falling behind on {{ $labels.topic }}
           description: Its lag is above 1,000 records, and has grown for 15 minutes.
           runbook: docs/alerts.md#alerts-for-a-team
+      - alert: KaasdTeamLosingRecords
+        # Any rise counts, because a slow consumer skips ahead after each loss and the gauge returns to 0.
+        expr: |-
+          max by (tenant, group, topic) (changes(kaasd_team_group_deleted_unread_records[15m])
+            > resets(kaasd_team_group_deleted_unread_records[15m]))
+        labels: {severity: warning}
+        annotations:
+          summary: group {{ $labels.group }} is losing records of {{ $labels.topic }}
+          description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+          runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamMetricsMissing
         expr: max by (instance) (up{job="kaasd-team"} == 0 or kaasd_team_up == 0 or kaasd_team_lag_up == 0)
         for: 5m

@@ -24,12 +24,13 @@ type Topics struct {
 
 // Topic is the size and traffic of a topic.
 type Topic struct {
-	Name          string `json:"name"`
-	Tenant        string `json:"tenant,omitempty"` // the stored tenant whose prefix begins Name
-	Partitions    int32  `json:"partitions"`
-	SizeBytes     int64  `json:"size_bytes"`
-	CleanupPolicy string `json:"cleanup_policy"`
-	RetentionMs   int64  `json:"retention_ms"` // -1: unlimited
+	Name           string `json:"name"`
+	Tenant         string `json:"tenant,omitempty"` // the stored tenant whose prefix begins Name
+	Partitions     int32  `json:"partitions"`
+	SizeBytes      int64  `json:"size_bytes"`
+	CleanupPolicy  string `json:"cleanup_policy"`
+	RetentionMs    int64  `json:"retention_ms"`    // -1: unlimited
+	RetentionBytes int64  `json:"retention_bytes"` // of each partition; -1: unlimited
 	// ReceivedBytes and SentBytes count record bytes since the broker started. They are
 	// nil if the topic has no metric series of its own.
 	ReceivedBytes *int64 `json:"received_bytes,omitempty"`
@@ -61,8 +62,9 @@ type Group struct {
 
 // TopicLag is the number of records of a topic that a group has yet to consume.
 type TopicLag struct {
-	Topic string `json:"topic"`
-	Lag   int64  `json:"lag"`
+	Topic         string `json:"topic"`
+	Lag           int64  `json:"lag"`
+	DeletedUnread int64  `json:"deleted_unread"` // records that Lag omits
 }
 
 func listTopics(all []Topic, f report.StatusFilter) Topics {
@@ -87,6 +89,7 @@ func sumTopic(copies []Topic) Topic {
 	sum := copies[0]
 	for _, t := range copies[1:] {
 		sum.SizeBytes += t.SizeBytes
+		sum.RetentionBytes = cmp.Or(sum.RetentionBytes, t.RetentionBytes) // a broker of 0.5.0 does not report it
 		if t.ReceivedBytes != nil && t.SentBytes != nil {
 			sum.ReceivedBytes = new(valueOrZero(sum.ReceivedBytes) + *t.ReceivedBytes)
 			sum.SentBytes = new(valueOrZero(sum.SentBytes) + *t.SentBytes)

@@ -15,7 +15,8 @@ func (b *Broker) topicStatus() []admin.Topic {
 		topics[i] = admin.Topic{
 			Name: t.Name, Tenant: image.Tenants().OwnerOf(t.Name), Partitions: t.Partitions, SizeBytes: b.partitions.TopicSize(t),
 			CleanupPolicy: image.TopicValue("cleanup.policy", t.Configs), RetentionMs: -1,
-			Owner: b.tenants.TenantOf(t.Name, t.Origin.RecordOwner()),
+			RetentionBytes: max(t.Settings.Log.RetentionBytes, -1),
+			Owner:          b.tenants.TenantOf(t.Name, t.Origin.RecordOwner()),
 		}
 		if age := t.Settings.Log.RetentionAge; age >= 0 {
 			topics[i].RetentionMs = age.Milliseconds()
@@ -40,7 +41,7 @@ func (b *Broker) groupStatus() []admin.Group {
 		}
 		for _, t := range s.Topics {
 			g.Lag += t.Lag
-			g.Topics = append(g.Topics, admin.TopicLag(t))
+			g.Topics = append(g.Topics, admin.TopicLag{Topic: t.Topic, Lag: t.Lag, DeletedUnread: t.Deleted})
 		}
 		groups = append(groups, g)
 	}

@@ -15,6 +15,8 @@ import (
 var (
 	lagDesc = prometheus.NewDesc("kaasd_group_lag",
 		"Records that a group has yet to consume, summed over the partitions of a topic.", []string{"group", "topic"}, nil)
+	deletedDesc = prometheus.NewDesc("kaasd_group_deleted_unread_records",
+		"Records after a group's offset that were deleted, and that its lag omits.", []string{"group", "topic"}, nil)
 	membersDesc = prometheus.NewDesc("kaasd_group_members",
 		"Number of members of a group.", []string{"group"}, nil)
 	stateDesc = prometheus.NewDesc("kaasd_group_state",
@@ -67,7 +69,9 @@ func (m *Metrics) remove(c *Coordinator) {
 
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagDesc, membersDesc, stateDesc, rebalancesDesc, shareSessionsDesc, memoryDesc, memoryLimitDesc} {
+	for _, d := range []*prometheus.Desc{
+		lagDesc, deletedDesc, membersDesc, stateDesc, rebalancesDesc, shareSessionsDesc, memoryDesc, memoryLimitDesc,
+	} {
 		out <- d
 	}
 }
@@ -94,8 +98,11 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	for labels, n := range states {
 		out <- gauge(stateDesc, n, labels[:]...)
 	}
-	for labels, lag := range m.lagSeries(samples) {
-		out <- gauge(lagDesc, lag, labels[:]...)
+	for labels, sum := range m.lagSeries(samples) {
+		out <- gauge(lagDesc, sum.Lag, labels[:]...)
+		if !sum.Partial { // the return of a partition would look like a new loss
+			out <- gauge(deletedDesc, sum.Deleted, labels[:]...)
+		}
 	}
 }
 
@@ -105,12 +112,13 @@ func gauge(desc *prometheus.Desc, value int64, labels ...string) prometheus.Metr
 
 // lagSeries returns the lag by group and topic label. Pairs with lag get their
 // own series first, in the order of samples.
-func (m *Metrics) lagSeries(samples []sample) map[[2]string]int64 {
-	series, free := map[[2]string]int64{}, m.maxSeries
+func (m *Metrics) lagSeries(samples []sample) map[[2]string]TopicLag {
+	series := map[[2]string]TopicLag{}
+	free := m.maxSeries
 	for _, lagging := range []bool{true, false} {
 		for _, s := range samples {
 			for _, t := range s.Topics {
-				if (t.Lag > 0) != lagging {
+				if (t.unread() > 0) != lagging {
 					continue
 				}
 				labels := [2]string{kafka.OtherLabel, kafka.OtherLabel}
@@ -120,7 +128,11 @@ func (m *Metrics) lagSeries(samples []sample) map[[2]string]int64 {
 					labels = [2]string{s.label, t.Topic}
 					free--
 				}
-				series[labels] += t.Lag
+				sum := series[labels]
+				sum.Lag += t.Lag
+				sum.Deleted += t.Deleted
+				sum.Partial = sum.Partial || t.Partial
+				series[labels] = sum
 			}
 		}
 	}

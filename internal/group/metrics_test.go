@@ -127,7 +127,21 @@ func TestLagExcludesDeletedRecords(t *testing.T) {
 		c := open(t, withMetrics(10, logStart))
 		mustCommit(t, c, "g", offset(1, 0, 10))
 		wantSeries(t, c, "kaasd_group_lag", values{"g,b": want})
+		wantSeries(t, c, "kaasd_group_deleted_unread_records", values{"g,b": 90 - want})
 	}
+}
+
+func TestUnknownOffsetsAreNoLoss(t *testing.T) {
+	c := open(t, withMetrics(10, 60))
+	mustCommit(t, c, "g", slices.Concat(offset(1, 0, 10), offset(1, 1, -1), offset(9, 0, 10)))
+	wantSeries(t, c, "kaasd_group_deleted_unread_records", values{"g,b": 50})
+}
+
+func TestGroupThatLostItsWholeLagKeepsItsSeries(t *testing.T) {
+	c := open(t, withMetrics(1, 100))
+	mustCommit(t, c, "losing", slices.Concat(offset(1, 0, 100), offset(2, 0, 10)))
+	mustCommit(t, c, "done", offset(1, 0, 100))
+	wantSeries(t, c, "kaasd_group_deleted_unread_records", values{"losing,c": 90, "_other,_other": 0})
 }
 
 func TestGroupNamedOtherHasItsOwnSeries(t *testing.T) {

@@ -66,7 +66,7 @@ func (m *Metrics) assignSlots(samples []sample, now time.Time) []sample {
 		s := &samples[i]
 		var lag int64
 		for _, t := range s.Topics {
-			lag += t.Lag
+			lag += t.unread()
 		}
 		s.peak, s.hadSlot = m.slots[s.Name]
 		if lag >= s.peak.records || s.Members == 0 || now.Sub(s.peak.at) >= series.Hold {

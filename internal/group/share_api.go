@@ -116,11 +116,19 @@ func (c *Coordinator) DeleteShareOffsets(ctx context.Context, now time.Time, nam
 
 func shareLag(m *share.Group, offsetsOf PartitionOffsets) (topics []TopicLag) {
 	for _, t := range m.Progress(offsetsOf) {
-		var lag int64
-		for _, p := range t.Partitions {
-			lag += max(p.Lag, 0)
+		sum := TopicLag{Topic: t.Name}
+		for i, p := range t.Partitions {
+			if p.Start == share.NoOffset {
+				continue
+			}
+			sum.Lag += max(p.Lag, 0)
+			if log, ok := offsetsOf(t.ID, int32(i)); ok {
+				sum.Deleted += max(log.Start-p.Start, 0)
+			} else {
+				sum.Partial = true
+			}
 		}
-		topics = append(topics, TopicLag{Topic: t.Name, Lag: lag})
+		topics = append(topics, sum)
 	}
 	return topics
 }

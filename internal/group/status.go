@@ -22,7 +22,13 @@ type Status struct {
 type TopicLag struct {
 	Topic string
 	Lag   int64
+	// Deleted counts the offsets between the group's position and the start of the log, which Lag omits.
+	Deleted int64
+	Partial bool // the offsets of a partition are unknown
 }
+
+// unread ranks series, so that a group does not lose its own when retention takes its lag.
+func (t TopicLag) unread() int64 { return t.Lag + t.Deleted }
 
 // Statuses returns all groups, sorted by name. It does not wait for the log.
 func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
@@ -53,14 +59,20 @@ func (g *group) status(offsetsOf PartitionOffsets) Status {
 		s.Topics, s.LastCommit = shareLag(m, offsetsOf), m.LastAck()
 	}
 	for _, t := range g.offsets.byName() {
-		var lag int64
+		sum := TopicLag{Topic: t.name}
 		for partition, c := range t.partitions {
 			s.LastCommit = max(s.LastCommit, c.At)
-			if log, ok := offsetsOf(t.id, partition); ok {
-				lag += max(log.HighWatermark-max(c.Offset, log.Start), 0) // deleted records are not lag
+			log, ok := offsetsOf(t.id, partition)
+			if !ok {
+				sum.Partial = true
+				continue
+			}
+			sum.Lag += max(log.HighWatermark-max(c.Offset, log.Start), 0)
+			if c.Offset >= 0 { // clients commit -1 for no offset
+				sum.Deleted += max(log.Start-c.Offset, 0)
 			}
 		}
-		s.Topics = append(s.Topics, TopicLag{t.name, lag})
+		s.Topics = append(s.Topics, sum)
 	}
 	return s
 }

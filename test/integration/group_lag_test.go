@@ -37,4 +37,5 @@ func TestGroupLagExcludesDeletedRecords(t *testing.T) {
 			t.Errorf("log start offset %d: got lag %v, want %v", step.logStart, got, step.lag)
 		}
 	}
+	golden(t, "metrics-group.txt", scrape(t, b).families("kaasd_group_"))
 }

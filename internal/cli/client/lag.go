@@ -15,11 +15,49 @@ const groupsPerRequest = 200
 // GroupTopic names a topic for which a group has offsets.
 type GroupTopic struct{ Group, Topic string }
 
-// Lags returns the lag of each group that the client may describe, summed by topic. With an error
-// it returns the sums that are complete.
-func (c *Cluster) Lags(ctx context.Context) (map[GroupTopic]int64, error) {
+// Lags returns the lag of each group that the client may describe, and the unread records that the
+// lag omits because they were deleted, both summed by topic. With an error it returns the sums that are complete.
+func (c *Cluster) Lags(ctx context.Context) (lags, deleted map[GroupTopic]int64, err error) {
 	groups, err := c.Groups(ctx)
-	sums := map[GroupTopic]int64{}
+	positions, shareLags, offsetsErr := c.positions(ctx, groups)
+	all := Offsets{}
+	for _, offsets := range positions {
+		maps.Copy(all, offsets)
+	}
+	starts, startErr := c.listOffsets(ctx, c.admin().ListStartOffsets, all)
+
+	// Kafka Streams deletes records right after it has committed them, so only an offset that is
+	// read after the start shows a loss.
+	behind := slices.DeleteFunc(groups, func(g Group) bool { return !positions[g.Name].anyBefore(starts) })
+	again, _, againErr := c.positions(ctx, behind)
+	for _, g := range behind {
+		positions[g.Name] = again[g.Name]
+	}
+
+	ends, endErr := c.listOffsets(ctx, c.admin().ListEndOffsets, all)
+	lags = map[GroupTopic]int64{}
+	deleted = map[GroupTopic]int64{}
+	for group, offsets := range positions {
+		addLags(lags, group, offsets, func(p TopicPartition) *int64 {
+			if reported, isShare := shareLags[group]; isShare {
+				return reported.Get(p)
+			}
+			return lagOf(offsets.Get(p), starts.Get(p), ends.Get(p))
+		})
+		addLags(deleted, group, offsets, func(p TopicPartition) *int64 {
+			if start, ok := starts[p]; ok {
+				return new(max(start-offsets[p], 0))
+			}
+			return nil
+		})
+	}
+	return lags, deleted, cmp.Or(err, offsetsErr, startErr, againErr, endErr)
+}
+
+// positions returns the offsets of groups of any type, and the lags that brokers report for share groups.
+func (c *Cluster) positions(ctx context.Context, groups []Group) (all, shareLags map[string]Offsets, err error) {
+	all = map[string]Offsets{}
+	shareLags = map[string]Offsets{}
 	var names []string
 	for _, g := range groups {
 		if !g.IsShare() {
@@ -28,23 +66,23 @@ func (c *Cluster) Lags(ctx context.Context) (map[GroupTopic]int64, error) {
 		}
 		offsets, lags, shareErr := c.shareOffsets(ctx, g.Name)
 		if shareErr == nil {
-			addLags(sums, g.Name, offsets, lags.Get)
+			all[g.Name] = offsets
+			shareLags[g.Name] = lags
 		}
 		err = cmp.Or(err, shareErr)
 	}
 	committed, offsetsErr := c.committedOffsets(ctx, names)
-	all := Offsets{}
-	for _, offsets := range committed {
-		maps.Copy(all, offsets)
+	maps.Copy(all, committed)
+	return all, shareLags, cmp.Or(err, offsetsErr)
+}
+
+func (o Offsets) anyBefore(other Offsets) bool {
+	for p, offset := range o {
+		if offset < other[p] {
+			return true
+		}
 	}
-	starts, startErr := c.listOffsets(ctx, c.admin().ListStartOffsets, all)
-	ends, endErr := c.listOffsets(ctx, c.admin().ListEndOffsets, all)
-	for group, offsets := range committed {
-		addLags(sums, group, offsets, func(p TopicPartition) *int64 {
-			return lagOf(offsets.Get(p), starts.Get(p), ends.Get(p))
-		})
-	}
-	return sums, cmp.Or(err, offsetsErr, startErr, endErr)
+	return false
 }
 
 // committedOffsets leaves out the groups whose offsets it could not read completely.

@@ -59,8 +59,8 @@ type statusResult struct {
 }
 
 type lagResult struct {
-	sums     map[client.GroupTopic]int64
-	complete bool
+	sums, deleted map[client.GroupTopic]int64
+	complete      bool
 }
 
 // New returns an Exporter that has not connected yet.
@@ -158,7 +158,7 @@ func (e *Exporter) pollLag(ctx context.Context) error {
 		return errors.New("the tenant has too few connections left under its max_connections")
 	}
 	err := e.lagSource.poll(ctx, func(ctx context.Context, c *client.Cluster) (err error) {
-		next.sums, err = c.Lags(ctx)
+		next.sums, next.deleted, err = c.Lags(ctx)
 		return err
 	})
 	next.complete = err == nil

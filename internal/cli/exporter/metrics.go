@@ -14,9 +14,11 @@ import (
 // series to the broker's own. Brokers are not summed: a missing one would look like less use, and
 // its restart like a reset of the whole counter.
 var (
-	upDesc    = tenantDesc("up", "1 if every live broker reported the tenant's status.")
-	lagUpDesc = tenantDesc("lag_up", "1 if the lag of every group was read.")
-	lagDesc   = tenantDesc("group_lag", "Records that a group has yet to consume from a topic.", "group", "topic")
+	upDesc      = tenantDesc("up", "1 if every live broker reported the tenant's status.")
+	lagUpDesc   = tenantDesc("lag_up", "1 if the lag of every group was read.")
+	lagDesc     = tenantDesc("group_lag", "Records that a group has yet to consume from a topic.", "group", "topic")
+	deletedDesc = tenantDesc("group_deleted_unread_records",
+		"Records after a group's offset that were deleted, and that its lag omits.", "group", "topic")
 
 	brokerUpDesc = brokerDesc("broker_up", "1 if the broker reported the tenant's status.")
 	observeDesc  = brokerDesc("observe_mode", "1 if the tenant's limits are only observed.")
@@ -75,6 +77,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		s.flag(lagUpDesc, lag.complete)
 		for key, sum := range lag.sums {
 			s.with(key.Group, key.Topic).gauge(lagDesc, float64(sum))
+		}
+		for key, sum := range lag.deleted {
+			s.with(key.Group, key.Topic).gauge(deletedDesc, float64(sum))
 		}
 	}
 }

@@ -39,7 +39,8 @@ func scrapeEverything() string {
 		}},
 		{Status: stored.Status{Broker: 2}, Err: errors.New("no response")},
 	}})
-	e.lag.Store(&lagResult{sums: map[client.GroupTopic]int64{{Group: "g", Topic: "t"}: 9}})
+	sums := map[client.GroupTopic]int64{{Group: "g", Topic: "t"}: 9}
+	e.lag.Store(&lagResult{sums: sums, deleted: sums})
 	return scrape(e)
 }
 

@@ -63,6 +63,17 @@ func startLoadedBroker(t *testing.T, dir string) *harness.Broker {
 	consumer.AddConsumeTopics("invoices")
 	must(t, consumer.CommitRecords(t.Context(), consumer.PollRecords(t.Context(), 1).Records()...))
 
+	// Another group loses three records.
+	kaasd := func(args ...string) {
+		harness.Run(t, harness.Command(b.Binary, append(args, "--bootstrap-server", b.Address)...))
+	}
+	kaasd("topic", "create", "clicks", "--partitions", "1", "--config", "retention.bytes=1048576")
+	for range 5 {
+		must(t, consumer.ProduceSync(t.Context(), &kgo.Record{Topic: "clicks"}).FirstErr())
+	}
+	kaasd("group", "reset", "stats", "--topic", "clicks", "--to", "0", "--yes")
+	kaasd("topic", "trim", "clicks", "--to", "3", "--yes")
+
 	_, err := consumer.Request(t.Context(), &kmsg.HeartbeatRequest{Group: "shipping", MemberID: "unknown"})
 	must(t, err)
 	return b

@@ -149,6 +149,7 @@ export interface Topic {
   size_bytes: number;
   cleanup_policy: string;
   retention_ms: number;
+  retention_bytes: number;
   received_bytes?: number;
   sent_bytes?: number;
 }
@@ -160,7 +161,7 @@ export interface Group {
   state: string;
   members: number;
   lag: number;
-  topics: { topic: string; lag: number }[];
+  topics: { topic: string; lag: number; deleted_unread: number }[];
 }
 
 export interface WatchedFile {

@@ -72,6 +72,7 @@ export async function tenantPage(page) {
 export async function topics(page) {
   await openView(page, "Topics");
   await shows(page, "#topics tr", /^logs.app [\d.]+ KiB\/s - [\d.]+ .iB 1 7 days delete$/);
+  await shows(page, "#topics tr", /^clicks .* 7 days or 1 MiB per partition delete$/);
   await page.fill("#topic-search", "logs");
   await shows(page, "#topic-count", /^1$/);
 }
@@ -79,6 +80,7 @@ export async function topics(page) {
 export async function groups(page) {
   await openView(page, "Groups");
   await shows(page, "#groups tr", /^shipping classic Stable invoices: 4 1 4$/);
+  await shows(page, "#groups tr", /^stats classic Empty 3 deleted unread clicks: 2 and 3 deleted 0 2$/);
 }
 
 export async function narrow(page) {

@@ -17,7 +17,7 @@ const STATE_TONES = { Stable: "good", Empty: "", Dead: "" };
 const columns = [
   { title: "Group", cell: ownedName },
   { title: "Type", cell: (g) => g.type },
-  { title: "State", cell: (g) => badge(g.state, STATE_TONES[g.state] ?? "warn") },
+  { title: "State", cell: stateCell },
   { title: "Lag trend", cell: (g) => sparkline(samples(["lag", g.name])) },
   { title: "Lag by topic", cell: topicsCell },
   { title: "Members", number: true, cell: (g) => count(g.members) },
@@ -25,9 +25,15 @@ const columns = [
 ];
 
 /** @param {Group} group */
+function stateCell({ state, topics }) {
+  const deleted = topics.reduce((sum, t) => sum + t.deleted_unread, 0);
+  return [badge(state, STATE_TONES[state] ?? "warn"), deleted > 0 && small(badge(`${count(deleted)} deleted unread`, "bad"))];
+}
+
+/** @param {Group} group */
 function topicsCell({ topics }) {
-  const highest = topics.toSorted((a, b) => b.lag - a.lag).slice(0, MAX_TOPICS);
-  const lines = highest.map((t) => small(name(t.topic), `: ${count(t.lag)}`));
+  const highest = topics.toSorted((a, b) => b.deleted_unread - a.deleted_unread || b.lag - a.lag).slice(0, MAX_TOPICS);
+  const lines = highest.map((t) => small(name(t.topic), `: ${count(t.lag)}`, t.deleted_unread > 0 && ` and ${count(t.deleted_unread)} deleted`));
   return [...lines, topics.length > MAX_TOPICS && small(`${count(topics.length - MAX_TOPICS)} more`)];
 }
 

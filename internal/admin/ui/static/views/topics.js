@@ -6,7 +6,7 @@ import { DIRECTIONS, get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { bytes, count, duration, rate } from "../format.js";
 import { add, record, samples } from "../history.js";
-import { card, dim, empty, ownedName, rowCount, sparkline, table } from "../widgets.js";
+import { card, dim, empty, ownedName, rowCount, small, sparkline, table } from "../widgets.js";
 
 const COUNTERS = /** @type {const} */ ({ produce: "received_bytes", fetch: "sent_bytes" });
 const RATE_WINDOW_MS = 11_000;
@@ -23,9 +23,16 @@ const columns = [
   { title: "Fetch", number: true, cell: (t) => latestRate(["topic", "fetch", t.name]) },
   { title: "Size", number: true, cell: (t) => bytes(t.size_bytes) },
   { title: "Partitions", number: true, cell: (t) => count(t.partitions) },
-  { title: "Retention", number: true, cell: (t) => (t.retention_ms < 0 ? dim("unlimited") : duration(t.retention_ms)) },
+  { title: "Retention", number: true, cell: retentionCell },
   { title: "Cleanup policy", number: true, cell: (t) => t.cleanup_policy },
 ];
+
+/** @param {Topic} topic */
+function retentionCell({ retention_ms, retention_bytes }) {
+  const size = retention_bytes >= 0 && `${bytes(retention_bytes)} per partition`;
+  if (retention_ms < 0) return size || dim("unlimited");
+  return [duration(retention_ms), size && small(`or ${size}`)];
+}
 
 /** @param {string[]} key */
 function latestRate(key) {
