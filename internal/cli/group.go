@@ -132,6 +132,7 @@ func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, gr
 			g.noteOutOfRange(d)
 		}
 	}
+	g.noteCauses(ctx, cluster, details)
 	if g.json() {
 		return errors.Join(append(errs, g.printJSON(map[string]any{"groups": details}))...)
 	}
