@@ -3,6 +3,7 @@ package exporter
 import (
 	"context"
 	"errors"
+	"regexp"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -16,9 +17,9 @@ type source struct {
 	subject   string // in notes
 	forStatus bool
 
-	cluster  *client.Cluster // nil before the first login
-	suspect  bool            // the last poll got no response, or its login failed
-	lastCode int             // exit.Code of the last report
+	cluster    *client.Cluster // nil before the first login
+	suspect    bool            // the last poll got no response, or its login failed
+	lastReason string          // of the last report; empty after a success
 }
 
 func (s *source) mustConnect() bool { return s.cluster == nil || s.suspect }
@@ -26,8 +27,10 @@ func (s *source) mustConnect() bool { return s.cluster == nil || s.suspect }
 // poll calls read with a client. It replaces a suspect one, whose password may be outdated or whose
 // connection may have left the status allowance.
 func (s *source) poll(ctx context.Context, read func(context.Context, *client.Cluster) error) error {
+	var connectErr error
 	if s.mustConnect() {
 		fresh, err := s.options.Connect(ctx, s.forStatus)
+		connectErr = err
 		// If only the bootstrap server is down, the old client still knows the other brokers.
 		keepsOld := s.cluster != nil && exit.Code(err) == exit.Unreachable
 		if !keepsOld {
@@ -42,15 +45,26 @@ func (s *source) poll(ctx context.Context, read func(context.Context, *client.Cl
 	defer cancel()
 	err := read(ctx, s.cluster)
 	s.suspect = exit.Code(err) == exit.Unreachable || errors.Is(err, kerr.SaslAuthenticationFailed)
+	if exit.Code(err) == exit.Unreachable && connectErr != nil {
+		// The login diagnoses a listener that now needs TLS, where the old client only times out.
+		return connectErr
+	}
 	return err
 }
 
-// report notes the result of a poll if its kind has changed.
+// numbers matches what varies between two errors with one reason, such as a local port or a duration.
+var numbers = regexp.MustCompile(`[\d.]+`)
+
+// report notes the result of a poll if its reason has changed.
 func (s *source) report(ctx context.Context, err error) {
-	if ctx.Err() != nil || exit.Code(err) == s.lastCode {
+	var reason string
+	if err != nil {
+		reason = numbers.ReplaceAllString(err.Error(), "0")
+	}
+	if ctx.Err() != nil || reason == s.lastReason {
 		return
 	}
-	s.lastCode = exit.Code(err)
+	s.lastReason = reason
 	if err != nil {
 		s.options.Notef("warning: %s is missing or incomplete: %v", s.subject, err)
 	} else {
