@@ -136,3 +136,27 @@ func TestConvertLosesNothingInSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestEnvFileWithACABundleGetsAWarning(t *testing.T) {
+	const login = "bootstrap.servers=a:1\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n" +
+		"sasl.username=u\nsasl.password=p\n"
+	path, _ := certificatetest.NewAuthority(t, "ca").Issue(t, pkix.Name{CommonName: "u"}, nil).Write(t, t.TempDir())
+	cert, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		format string
+		bytes  int // base64 adds a third
+		warns  bool
+	}{{"env", 47 << 10, false}, {"env", 50 << 10, true}, {"java", 50 << 10, false}} {
+		if err := os.WriteFile(path, []byte(strings.Repeat(string(cert), tt.bytes/len(cert))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, _, stderr := runWithInput(login, nil,
+			"profile", "convert", "-", "--client-properties", "-", "--client-format", tt.format, "--client-ca", path)
+		if code != exit.OK || strings.Contains(stderr, "warning: KAFKA_SSL_CA_BASE64 takes") != tt.warns {
+			t.Errorf("%+v: got exit %d and %q", tt, code, stderr)
+		}
+	}
+}

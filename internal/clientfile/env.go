@@ -43,6 +43,20 @@ func (l Login) Env() (string, error) {
 // EnvHasQuotes reports whether Env needs a reader that removes quotes.
 func (l Login) EnvHasQuotes() bool { return !plainValue.MatchString(l.User + l.Password + l.Bootstrap) }
 
+// maxEnvLine is the longest line that docker run --env-file reads. At twice that, Linux starts no
+// program with the variable.
+const maxEnvLine = 64<<10 - 1
+
+// EnvWarning says why common readers cannot load the result of Env, or returns "".
+func (l Login) EnvWarning() string {
+	size := len(envPrefix+envCAKey+"=") + base64.StdEncoding.EncodedLen(len(l.CAs))
+	if size <= maxEnvLine {
+		return ""
+	}
+	return fmt.Sprintf("KAFKA_SSL_CA_BASE64 takes %d KiB, but Docker reads less than 64 KiB, "+
+		"and above 128 KiB Linux starts no program", size>>10)
+}
+
 // quoteEnv uses one pair of quotes, because Docker Compose does not join quoted parts as a shell does.
 func quoteEnv(value string) string {
 	switch {

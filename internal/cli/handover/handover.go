@@ -171,6 +171,9 @@ func (f *File) Finish() error {
 	if err := f.deliver(); err != nil {
 		return err
 	}
+	if warning := f.login.EnvWarning(); f.Format == Env && warning != "" {
+		f.Notef("warning: %s (pass only the brokers' CA to kaasd profile convert --client-ca)", warning)
+	}
 	switch {
 	case f.caPath() != "":
 		f.Notef("note: the CA is in %s; clients look for it at that path, from their working directory", f.caPath())
