@@ -49,6 +49,8 @@ type secret struct {
 	metav1.TypeMeta
 	metav1.ObjectMeta `json:"metadata"`
 	Data              map[string][]byte `json:"data"`
+
+	endpoint *endpoint // set by trim, and immutable afterwards
 }
 
 // The label of the Secrets that kaasd-sync creates.
@@ -67,7 +69,7 @@ func newSecret(name string, data map[string][]byte) *secret {
 
 // DeepCopyObject implements runtime.Object.
 func (s *secret) DeepCopyObject() runtime.Object {
-	c := &secret{s.TypeMeta, *s.ObjectMeta.DeepCopy(), maps.Clone(s.Data)}
+	c := &secret{s.TypeMeta, *s.ObjectMeta.DeepCopy(), maps.Clone(s.Data), s.endpoint}
 	for key, value := range c.Data {
 		c.Data[key] = bytes.Clone(value)
 	}
@@ -78,6 +80,9 @@ func (s *secret) managed() bool { return s.Labels[managedByLabel] == managerName
 
 // trim drops unused metadata and empties the values that are too long for a password.
 func (s *secret) trim() {
+	if s.endpoint == nil { // an informer can transform an object twice
+		s.endpoint = s.readEndpoint()
+	}
 	s.ManagedFields, s.Annotations = nil, nil
 	for key, value := range s.Data {
 		if len(value) > maxPasswordSize {

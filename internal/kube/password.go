@@ -3,7 +3,6 @@ package kube
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/pem"
 	"fmt"
 	"strings"
 
@@ -33,12 +32,7 @@ func (o Options) clientEndpoint(secrets map[string]*secret) (l clientfile.Login,
 	if source == nil {
 		return l, fmt.Errorf("the brokers' TLS Secret %q does not exist", o.ClientCASecret)
 	}
-	// Copy only certificates, because a combined file also holds a private key.
-	for block, rest := pem.Decode(source.Data[caKey]); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			l.CAs += string(pem.EncodeToMemory(block))
-		}
-	}
+	l.CAs = source.certificates()
 	return l, nil
 }
 

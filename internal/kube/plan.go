@@ -38,9 +38,10 @@ type outcome struct {
 	user     *kafkaUser
 	entry    *entry
 	problem  *problem
-	previous *entry // stays active unless entry is set
-	secret   string // name of the Secret with the user's password
-	generate bool   // that Secret has to be created
+	warning  *problem // about its client files; does not affect Ready
+	previous *entry   // stays active unless entry is set
+	secret   string   // name of the Secret with the user's password
+	generate bool     // that Secret has to be created
 }
 
 // plan starts from the previous entries of the users that still exist, and replaces them

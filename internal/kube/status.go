@@ -16,6 +16,8 @@ const (
 	reasonSecretTooLarge      = "SecretTooLarge"
 	reasonACLsNotEnforced     = "AclsNotEnforced"
 	reasonFieldsNotApplied    = "FieldsNotApplied"
+	reasonClientFilesOutdated = "ClientFilesOutdated"
+	reasonClientEnvTooLarge   = "ClientEnvTooLarge"
 )
 
 // problem is the reason why a resource is not applied.
@@ -53,6 +55,9 @@ func (o outcome) status(now time.Time) userStatus {
 		message := fmt.Sprintf("these fields are not applied: %.1000s", strings.Join(ignored, ", "))
 		conditions = append(conditions, condition{Type: "Warning", Status: "True", Reason: reasonFieldsNotApplied, Message: message})
 	}
+	if w := o.warning; w != nil {
+		conditions = append(conditions, condition{Type: "Warning", Status: "True", Reason: w.reason, Message: w.message})
+	}
 	for i, c := range conditions {
 		conditions[i].LastTransitionTime = o.user.status.transitionTime(c, now)
 	}
@@ -80,7 +85,8 @@ func (o outcome) readyCondition() condition {
 // transitionTime returns since when a condition has had the status of c.
 func (s userStatus) transitionTime(c condition, now time.Time) string {
 	for _, old := range s.Conditions {
-		if old.Type == c.Type && old.Status == c.Status {
+		otherWarning := c.Type == "Warning" && old.Reason != c.Reason
+		if old.Type == c.Type && old.Status == c.Status && !otherWarning {
 			return old.LastTransitionTime
 		}
 	}

@@ -167,6 +167,9 @@ func (s *Syncer) pass(ctx context.Context, users []*kafkaUser, secrets []*secret
 		return err
 	}
 	s.schedulePasswords(next.outcomes, byName)
+	if brokers, err := s.options.clientEndpoint(byName); err == nil {
+		warnOfClientFiles(next.outcomes, byName, brokers)
+	}
 	s.scheduleStatuses(next.outcomes)
 	s.metrics.countUsers(next.outcomes)
 	return nil

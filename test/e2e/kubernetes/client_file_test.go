@@ -4,7 +4,9 @@ package kubernetes
 
 import (
 	"bytes"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,6 +37,11 @@ func (c *cluster) testClientFiles(t *testing.T) {
 		harness.Run(t, harness.Command(r.binaries["kaasd"], "topic", "create", name, "--command-config", path))
 	}
 
+	r.applySecret("tls", map[string][]byte{"tls.crt": cert, "tls.key": key, "ca.crt": slices.Concat(cert, key)})
+	r.awaitCondition("alice", `Warning=True ClientFilesOutdated: Secret "alice" has another CA`)
+	r.awaitCondition("alice", "Ready=True")
+	t.Run("renewal", func(t *testing.T) { r.renewClientFiles(t, cert) })
+
 	const cluster = "cluster.enabled=true,cluster.replicas=2,cluster.etcd.endpoints={http://etcd:2379}," +
 		"cluster.s3.endpoint=http://s3,cluster.s3.bucket=records,cluster.s3.existingSecret=s3,"
 	for values, want := range map[string]string{
@@ -47,5 +54,37 @@ func (c *cluster) testClientFiles(t *testing.T) {
 		if !strings.Contains(out, "KAASD_SYNC_CLIENT_ADDRESS, value: "+want) {
 			t.Errorf("%s: got\n%s\nwant the address %s", values, out, want)
 		}
+	}
+}
+
+// renewClientFiles runs the guide's commands for alice.
+func (r *release) renewClientFiles(t *testing.T, ca []byte) {
+	if _, err := exec.LookPath("kubectl"); err != nil {
+		t.Skip(err)
+	}
+	password := r.secret("alice").Data["password"]
+	_, script, _ := strings.Cut(string(readFile(t, "../../../docs/kubernetes.md")), "### Renew client files\n")
+	_, script, _ = strings.Cut(script, "```sh\n")
+	script, _, _ = strings.Cut(script, "```")
+	script = strings.NewReplacer(
+		"kaasd-tls", "tls", ".kafka.svc", ".files.svc", "kubectl", "kubectl -n files", "kaasd ", `"$0" `).Replace(script)
+	cmd := exec.Command("bash", "-eo", "pipefail", "-c", script, r.binaries["kaasd"])
+	cmd.Dir = t.TempDir()
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + cmd.Dir, "KUBECONFIG=" + r.kubeconfig(t, r.token)}
+	harness.Run(t, cmd)
+
+	must(t, r.sync.WaitUntil(func() bool {
+		var user struct{ Status any }
+		must(t, r.get(r.path(r.userAPI, "kafkausers/alice"), &user))
+		return !strings.Contains(fmt.Sprint(user.Status), "ClientFilesOutdated")
+	}))
+	data := r.secret("alice").Data
+	for _, key := range []string{"password", "client.properties", "client.env"} {
+		if !bytes.Contains(data[key], password) {
+			t.Errorf("%s has lost the password", key)
+		}
+	}
+	if n := bytes.Count(data["client.properties"], []byte("BEGIN")); n != 1 || !bytes.Equal(data["ca.crt"], ca) {
+		t.Errorf("got %d CAs in client.properties and\n%s\nwant only the new one", n, data["ca.crt"])
 	}
 }
