@@ -124,6 +124,8 @@ persistence:
   storageClass: ""
 
 # The broker sizes its memory budgets by the limit.
+# Tenants share a saturated CPU fairly only on whole cores that the broker really gets.
+# For two, request cpu: 2 and add {name: GOMAXPROCS, value: "2"} to env.
 resources:
   requests: {cpu: 100m, memory: 512Mi}
   limits: {memory: 512Mi}
