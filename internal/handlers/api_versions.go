@@ -26,6 +26,7 @@ func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*messa
 		resp.ApiKeys = append(resp.ApiKeys, message.ApiVersionsResponseKey{ApiKey: r.Key, MinVersion: r.advertised, MaxVersion: r.high})
 	}
 	c.addFeatures(resp)
+	resp.KeepOffsets = req.KeepOffsets
 	return resp, nil
 }
 

@@ -27,6 +27,8 @@ import (
 //     connection, because the response is already encoded.
 //   - In a cluster, acks=1 also waits for the upload, and a timeout closes the
 //     connection (Kafka: REQUEST_TIMED_OUT).
+//   - A batch with kafka.KeepOffsetsTag needs AlterConfigs on its topic. It is
+//     OFFSET_OUT_OF_RANGE unless the log ends at its base offset.
 func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.ProduceResponse, error) {
 	req.TopicData = slices.DeleteFunc(req.TopicData, func(t message.ProduceTopic) bool { return len(t.PartitionData) == 0 })
 	if err := c.awaitCapacity(req); err != nil {
@@ -190,6 +192,9 @@ func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i
 	if err == nil {
 		err = p.c.rejected.check(topic, requested)
 	}
+	if err == nil && requested.KeepOffsets {
+		err = p.c.authorize(kafka.OpAlterConfigs, kafka.TopicResource(t.Name))
+	}
 	if err != nil {
 		p.fail(out, err, nil)
 		out.CurrentLeader = p.c.leaderHint(t.ID, out.Index, err)
@@ -200,9 +205,9 @@ func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
 		Waiter: (*decoderWaiter)(p.c), Together: p.partitions, Writer: p.writer,
-		Recompression: p.h.recompression, AdmitGrowth: p.admitGrowth,
+		Recompression: p.h.recompression, AdmitGrowth: p.admitGrowth, KeepOffsets: requested.KeepOffsets,
 	}
-	if transactional(requested.Records.Bytes) {
+	if transactional(requested.Records.Bytes) && !o.KeepOffsets { // Append rejects the combination
 		p.stage(log, requested.Records.Bytes, o, out)
 		return
 	}

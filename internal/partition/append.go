@@ -17,6 +17,7 @@ type AppendOptions struct {
 	Now                time.Time
 	ZstdAllowed        bool  // the request version supports zstd
 	TxnV2              bool  // the request version implies transaction protocol V2
+	KeepOffsets        bool  // see record.Limits and storage.AppendOptions
 	ValidateRecords    bool  // log.validate.records
 	DecompressionBytes int64 // limit.Budgets.Decompression
 	Waiter             record.Waiter
@@ -68,6 +69,7 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 	}
 	logOptions.Together = o.Together
 	logOptions.Writer = o.Writer
+	logOptions.KeepOffsets = o.KeepOffsets
 	appended, err := p.log.AppendWith(b, o.Now, logOptions)
 	switch {
 	case err == nil:
@@ -87,7 +89,7 @@ func onlyTombstones(b record.Batch, o AppendOptions) bool {
 func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordError, error) {
 	limits := record.Limits{
 		MaxBytes: o.Topic.MaxMessageBytes, Now: o.Now.UnixMilli(), Before: o.Topic.TimestampBefore, After: o.Topic.TimestampAfter,
-		AppendTime: o.Topic.AppendTime, Compacted: o.Topic.Log.Compact, ZstdAllowed: o.ZstdAllowed,
+		AppendTime: o.Topic.AppendTime, Compacted: o.Topic.Log.Compact, ZstdAllowed: o.ZstdAllowed, KeepOffsets: o.KeepOffsets,
 		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes), Waiter: o.Waiter, Budget: o.Recompression,
 	}
 	limits.Codec, limits.Recompress = record.CodecOf(o.Topic.Compression)

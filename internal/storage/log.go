@@ -199,6 +199,9 @@ type AppendOptions struct {
 	FromZero   bool     // an unknown producer must start at sequence 0 (transaction protocol V2)
 	UseReserve bool     // the batch may use all of log.disk.reserve
 
+	// KeepOffsets rejects the batch with OffsetOutOfRange unless the log ends at its base offset.
+	KeepOffsets bool
+
 	// Together is how many logs the caller appends to before it waits for any, or 0 if unknown.
 	// It only helps the store to choose how to sync them.
 	Together int
@@ -214,6 +217,14 @@ type AppendOptions struct {
 	// Rejection, if set, is reported unless the batch is a duplicate. A producer must learn
 	// that its batch is stored even if that batch took the tenant to its limit.
 	Rejection *tenant.Rejection
+}
+
+// CheckOffset applies KeepOffsets to a log that ends at end.
+func (o AppendOptions) CheckOffset(b record.Batch, end int64) error {
+	if o.KeepOffsets && b.BaseOffset() != end {
+		return kafka.Errorf(kafka.OffsetOutOfRange, "the batch begins at offset %d, but the log ends at %d", b.BaseOffset(), end)
+	}
+	return nil
 }
 
 // Appended is the result of Log.Append.

@@ -11,6 +11,7 @@ type ApiVersionsRequest struct {
 	ClientSoftwareVersion string
 	ClusterID             *string
 	NodeID                int32
+	KeepOffsets           bool
 }
 
 // Fields implements codec.Message.
@@ -25,6 +26,7 @@ func (m *ApiVersionsRequest) Fields(c *codec.Cursor) {
 	} else {
 		codec.Default(c, &m.NodeID, -1)
 	}
+	keepOffsets(c, &m.KeepOffsets, "kaasd only: ask whether Produce supports KeepOffsets")
 }
 
 // ApiVersionsResponse lists every API with its versions.
@@ -36,6 +38,7 @@ type ApiVersionsResponse struct {
 	FinalizedFeaturesEpoch *int64
 	FinalizedFeatures      []ApiVersionsResponseFinalizedFeature
 	ZkMigrationReady       bool
+	KeepOffsets            bool
 }
 
 // Fields implements codec.Message.
@@ -61,6 +64,7 @@ func (m *ApiVersionsResponse) Fields(c *codec.Cursor) {
 		c.Bool("ZkMigrationReady", &m.ZkMigrationReady, "ready to migrate from ZooKeeper")
 		c.EndTag()
 	}
+	keepOffsets(c, &m.KeepOffsets, "kaasd only, on request: Produce supports KeepOffsets")
 }
 
 // SetThrottle sets ThrottleTimeMs.

@@ -12,6 +12,7 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
 )
 
 // body is implemented by every kmsg request and response.
@@ -136,6 +137,13 @@ func (c comparison) structs(path string, m, k reflect.Value) {
 	seen := map[string]bool{"Version": true, "UnknownTags": true}
 	for i := range m.NumField() {
 		name := m.Type().Field(i).Name
+		if name == "KeepOffsets" { // kaasd's own tag
+			tags := k.FieldByName("UnknownTags").Interface().(kmsg.Tags)
+			sent := false
+			tags.Each(func(tag uint32, value []byte) { sent = sent || (tag == kafka.KeepOffsetsTag && value[0] == 1) })
+			c.scalars(path+"."+name, m.Field(i), reflect.ValueOf(sent))
+			continue
+		}
 		other := kmsgName(k.Type(), name)
 		if other == "" && c.version < splitTypes[m.Type().Name()+"."+name] {
 			continue

@@ -54,14 +54,24 @@ func (m *ProduceTopic) Reset() {
 
 // ProducePartition holds the records for one partition.
 type ProducePartition struct {
-	Index   int32
-	Records codec.Records
+	Index       int32
+	Records     codec.Records
+	KeepOffsets bool
 }
 
 // Fields implements codec.Message.
 func (m *ProducePartition) Fields(c *codec.Cursor) {
 	c.Int32("Index", &m.Index, "partition index")
 	c.NullRecords("Records", &m.Records, "one record batch")
+	keepOffsets(c, &m.KeepOffsets, "kaasd only: store the batch at its base offset, and allow gaps")
+}
+
+// keepOffsets visits the field of kafka.KeepOffsetsTag.
+func keepOffsets(c *codec.Cursor, value *bool, about string) {
+	if c.Tag(kafka.KeepOffsetsTag, *value) {
+		c.Bool("KeepOffsets", value, about)
+		c.EndTag()
+	}
 }
 
 // ProduceResponse reports the offsets assigned to the batches.

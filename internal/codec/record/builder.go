@@ -12,6 +12,7 @@ type Builder struct {
 	raw           []byte // encoded records
 	body          []byte // scratch space for one record
 	count         int32
+	skipped       int32 // offsets without a record
 	base, largest int64 // first and largest timestamp
 	id            int64
 	epoch         int16
@@ -53,7 +54,7 @@ func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 	b.largest = max(b.largest, ts)
 	body := append(b.body[:0], 0) // attributes
 	body = binary.AppendVarint(body, ts-b.base)
-	body = binary.AppendVarint(body, int64(b.count))
+	body = binary.AppendVarint(body, int64(b.count+b.skipped))
 	body = appendField(body, key)
 	body = appendField(body, value)
 	body = binary.AppendVarint(body, int64(len(headers)))
@@ -66,6 +67,12 @@ func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 	b.raw = append(b.raw, body...)
 	b.body = body
 	b.count++
+	return b
+}
+
+// Skip leaves the next offsets without records. The batch must not span more than MaxSpan.
+func (b *Builder) Skip(offsets int32) *Builder {
+	b.skipped += offsets
 	return b
 }
 
@@ -86,7 +93,7 @@ func (b *Builder) BatchIn(buf []byte) Batch {
 	batch[16] = Magic2
 	binary.BigEndian.PutUint32(batch[12:], 0xffffffff) // no leader epoch yet
 	binary.BigEndian.PutUint16(batch[21:], uint16(b.codec)|b.attributes)
-	binary.BigEndian.PutUint32(batch[23:], uint32(b.count-1))
+	binary.BigEndian.PutUint32(batch[23:], uint32(b.count+b.skipped-1))
 	binary.BigEndian.PutUint64(batch[27:], uint64(b.base))
 	binary.BigEndian.PutUint64(batch[35:], uint64(b.largest))
 	binary.BigEndian.PutUint64(batch[43:], uint64(b.id))
@@ -102,10 +109,7 @@ func (b *Builder) BatchIn(buf []byte) Batch {
 func Placeholder(offsets int32) Batch {
 	b := NewBuilder(None)
 	b.base, b.largest = noTimestamp, noTimestamp
-	batch := b.Batch()
-	binary.BigEndian.PutUint32(batch[23:], uint32(offsets-1))
-	batch.seal()
-	return batch
+	return b.Skip(offsets).Batch()
 }
 
 // seal updates the length and checksum fields.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"kaasd/internal/kafka"
 )
@@ -19,6 +20,7 @@ type Limits struct {
 	Compacted          bool // cleanup.policy=compact: every record needs a key
 	ValidateCompressed bool // log.validate.records
 	ZstdAllowed        bool // Produce v7 or later
+	KeepOffsets        bool // the batch names its base offset, and may have gaps or no records
 
 	// Recompress converts a batch of another codec to Codec (compression.type).
 	Recompress bool
@@ -52,13 +54,13 @@ const noTimestamp = -1
 // The caller must release the result from l.Budget before it validates another batch.
 //
 // Without ValidateCompressed, a compressed batch is still decompressed and
-// checked if it is recompressed, if the topic is compacted, or if the timestamps
-// in its header are missing, inconsistent or out of range.
+// checked if it is recompressed, if the topic is compacted, if it has gaps, or if the
+// timestamps in its header are missing, inconsistent or out of range.
 //
 // For a CreateTime topic, Validate corrects the header in place: it clears the
 // LogAppendTime attribute and derives MaxTimestamp from the records.
 func Validate(records []byte, l Limits) (Batch, []RecordError, error) {
-	b, err := singleBatch(records)
+	b, err := singleBatch(records, l.KeepOffsets)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -70,16 +72,16 @@ func Validate(records []byte, l Limits) (Batch, []RecordError, error) {
 	case b.CRC() != b.Sum():
 		return nil, nil, kafka.Errorf(kafka.CorruptMessage, "batch checksum mismatch: stored %08x, computed %08x", b.CRC(), b.Sum())
 	}
-	if err := b.checkProduced(); err != nil {
+	if err := b.checkProduced(l.KeepOffsets); err != nil {
 		return nil, nil, err
 	}
 	v := validator{Limits: l, batch: b}
 	switch {
-	case l.Recompress && b.Codec() != l.Codec:
+	case l.Recompress && b.Codec() != l.Codec && b.Count() > 0:
 		b, err = v.recompress()
 	case b.Codec() == None:
 		err = v.checkRecords(scanner{chunk: b[HeaderSize:]})
-	case l.ValidateCompressed || l.Compacted || !l.plausibleTimestamps(b):
+	case l.ValidateCompressed || l.Compacted || b.hasGaps() || !l.plausibleTimestamps(b):
 		err = withDecoder(l.Waiter, l.maxWindow(), v.checkDecompressed)
 	default:
 		return b, nil, nil
@@ -93,8 +95,8 @@ func Validate(records []byte, l Limits) (Batch, []RecordError, error) {
 	return b, nil, nil
 }
 
-// singleBatch checks that records is one complete batch at base offset 0.
-func singleBatch(records []byte) (Batch, error) {
+// singleBatch checks that records is one complete batch, at base offset 0 unless it keeps its offsets.
+func singleBatch(records []byte, keepOffsets bool) (Batch, error) {
 	if len(records) > 16 && Batch(records).Magic() != Magic2 {
 		return nil, kafka.Errorf(kafka.InvalidRecord, "magic %d is not supported: record batches of magic 2 are expected", Batch(records).Magic())
 	}
@@ -106,19 +108,19 @@ func singleBatch(records []byte) (Batch, error) {
 		return nil, kafka.Errorf(kafka.CorruptMessage, "%w", err)
 	case len(rest) > 0:
 		return nil, kafka.Errorf(kafka.InvalidRecord, "%d bytes follow the batch: exactly one batch per partition is expected", len(rest))
-	case b.BaseOffset() != 0:
+	case b.BaseOffset() != 0 && !keepOffsets:
 		return nil, kafka.Errorf(kafka.InvalidRecord, "base offset is %d, but must be 0 in a produced batch", b.BaseOffset())
 	}
 	return b, nil
 }
 
 // checkProduced checks the header of a batch whose checksum is correct.
-func (b Batch) checkProduced() error {
+func (b Batch) checkProduced(keepOffsets bool) error {
 	if err := b.checkHeader(); err != nil {
 		return kafka.Errorf(kafka.InvalidRecord, "%w", err)
 	}
 	switch {
-	case b.Count()-1 != b.LastOffsetDelta():
+	case b.hasGaps() && !keepOffsets:
 		return kafka.Errorf(kafka.InvalidRecord, "last offset delta %d does not match the record count %d", b.LastOffsetDelta(), b.Count())
 	case b.Control():
 		return kafka.Errorf(kafka.InvalidRecord, "clients cannot produce control batches")
@@ -127,6 +129,37 @@ func (b Batch) checkProduced() error {
 	case b.ProducerID() >= 0 && (b.BaseSequence() < 0 || b.ProducerEpoch() < 0):
 		return kafka.Errorf(kafka.InvalidRecord, "producer ID %d requires a non-negative sequence and epoch, got %d and %d",
 			b.ProducerID(), b.BaseSequence(), b.ProducerEpoch())
+	case keepOffsets:
+		return b.checkKept()
+	}
+	return nil
+}
+
+// Limits on a batch that keeps its offsets.
+const (
+	// MaxSpan is the number of offsets that a batch can cover.
+	MaxSpan = math.MaxInt32
+	// MaxGapEnd is the offset up to which a log can have produced gaps. Each 2^31 offsets take a
+	// segment, so gaps add at most 2,048 segments in the life of a partition.
+	MaxGapEnd = 1 << 42
+)
+
+func (b Batch) hasGaps() bool { return b.Count()-1 != b.LastOffsetDelta() }
+
+// checkKept checks the header of a batch that keeps its offsets.
+func (b Batch) checkKept() error {
+	span := int64(b.LastOffsetDelta()) + 1
+	switch {
+	case b.ProducerID() >= 0 || b.Transactional():
+		// Gaps use up sequences, which wrap, so a new batch could pass for a retry.
+		return kafka.Errorf(kafka.InvalidRecord, "a batch that keeps its offsets cannot be idempotent or transactional")
+	case span > MaxSpan:
+		return kafka.Errorf(kafka.InvalidRecord, "batch spans %d offsets, and the limit is %d", span, MaxSpan)
+	case b.hasGaps() && b.BaseOffset() > MaxGapEnd-span:
+		return kafka.Errorf(kafka.InvalidRecord, "batch at offset %d has gaps, which must end by offset %d",
+			b.BaseOffset(), int64(MaxGapEnd))
+	case b.Count() == 0 && b.Codec() != None:
+		return kafka.Errorf(kafka.InvalidRecord, "a batch without records cannot be compressed")
 	}
 	return nil
 }
@@ -183,6 +216,7 @@ func (v *validator) checkRecords(s scanner) error {
 	v.errs, v.maxTimestamp = nil, noTimestamp
 	base, code := v.batch.BaseTimestamp(), kafka.InvalidRecord
 	var info recordInfo
+	previous := int64(-1)
 	for i := range v.batch.Count() {
 		if err := s.next(&info); err != nil {
 			return v.scanError(i, err)
@@ -190,7 +224,9 @@ func (v *validator) checkRecords(s scanner) error {
 		ts := base + info.timeDelta
 		v.maxTimestamp = max(v.maxTimestamp, ts)
 		switch {
-		case info.offsetDelta != int64(i):
+		case v.KeepOffsets && (info.offsetDelta <= previous || info.offsetDelta > int64(v.batch.LastOffsetDelta())):
+			v.reject(i, "offset deltas must rise, and not exceed the last offset delta")
+		case !v.KeepOffsets && info.offsetDelta != int64(i):
 			v.reject(i, "offset deltas must be consecutive and start at 0")
 		case v.Compacted && !info.hasKey:
 			v.reject(i, "a compacted topic requires a record key")
@@ -198,6 +234,7 @@ func (v *validator) checkRecords(s scanner) error {
 			code = kafka.InvalidTimestamp
 			v.reject(i, "timestamp is outside the range of message.timestamp.before.max.ms and message.timestamp.after.max.ms")
 		}
+		previous = info.offsetDelta
 	}
 	if err := s.finish(); err != nil {
 		return err

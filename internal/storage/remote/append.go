@@ -28,6 +28,9 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 	if size := int64(len(b)); size > l.config.SegmentBytes && !l.partition.IsInternal() {
 		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, l.config.SegmentBytes)
 	}
+	if err := o.CheckOffset(b, l.end); err != nil {
+		return storage.Appended{}, err
+	}
 	original, duplicate, err := l.producers.Check(b, o)
 	switch {
 	case err == nil && duplicate: // even during a stall, whose error means that nothing was written

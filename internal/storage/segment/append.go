@@ -116,6 +116,9 @@ func (l *Log) check(op *appendOp, cfg *storage.Config) (dup producer.Batch, isDu
 	if size := int64(len(op.batch)); size > cfg.SegmentBytes && !l.tp.IsInternal() { // a metadata snapshot is one batch of any size
 		return dup, false, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, cfg.SegmentBytes)
 	}
+	if err := op.CheckOffset(op.batch, l.end.Load()); err != nil {
+		return dup, false, err
+	}
 	return l.producers.Check(op.batch, op.AppendOptions)
 }
 

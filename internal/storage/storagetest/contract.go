@@ -17,6 +17,7 @@ import (
 var contract = map[string]func(*fixture){
 	"ConsecutiveOffsets":      testConsecutiveOffsets,
 	"ConcurrentAppends":       testConcurrentAppends,
+	"KeptOffsets":             testKeptOffsets,
 	"ReadLimits":              testReadLimits,
 	"NarrowedHeaders":         testNarrowedHeaders,
 	"OversizedBatch":          testOversizedBatch,
@@ -49,6 +50,34 @@ func testConsecutiveOffsets(f *fixture) {
 	equal(f, "offsets", f.log.Offsets(), storage.Offsets{LastStable: 5, HighWatermark: 5, End: 5, Epoch: epoch})
 	for from := range int64(6) {
 		equal(f, "values", f.values(from), "abcde"[from:])
+	}
+}
+
+func testKeptOffsets(f *fixture) {
+	appendAt := func(offset int64, b record.Batch) kafka.Code {
+		b.Stamp(offset, 77)
+		a, err := f.log.AppendWith(b, time.Now(), storage.AppendOptions{KeepOffsets: true})
+		if err == nil {
+			f.must(f.log.Wait(f.Context(), a.NextOffset))
+			equal(f, "epoch", b.LeaderEpoch(), f.log.Offsets().Epoch)
+		}
+		return kafka.CodeOf(err)
+	}
+	const start = 3 * record.MaxSpan
+	for offset := int64(0); offset < start; offset += record.MaxSpan {
+		equal(f, "a gap", appendAt(offset, record.Placeholder(record.MaxSpan)), kafka.NoError)
+	}
+	sparse := record.NewBuilder(record.None).Skip(2).Add(time.Now().UnixMilli(), nil, []byte("a")).Skip(2)
+	equal(f, "after the end", appendAt(start+1, sparse.Batch()), kafka.OffsetOutOfRange)
+	equal(f, "at the end", appendAt(start, sparse.Batch()), kafka.NoError)
+	equal(f, "once more", appendAt(start, sparse.Batch()), kafka.OffsetOutOfRange)
+	f.restart()
+	equal(f, "next offset", f.commit(batch("b")).BaseOffset, start+5)
+	for _, offset := range []int64{start, start + 4} {
+		batches, err := readBatches(f.Context(), f.log, storage.Read{Offset: offset, AtLeast1: true})
+		f.must(err)
+		equal(f, "base offset of the batch around a gap", batches[0].BaseOffset(), start)
+		equal(f, "its checksum", batches[0].Sum(), sparse.Batch().Sum())
 	}
 }
 
