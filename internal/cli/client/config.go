@@ -73,6 +73,11 @@ func (c *Cluster) AlterClusterConfigs(ctx context.Context, changes Configs, vali
 	return c.alterConfigs(ctx, "the change", kmsg.ConfigResourceTypeBroker, "", changes, validateOnly)
 }
 
+// AlterTopicConfigs changes the configs of a topic atomically.
+func (c *Cluster) AlterTopicConfigs(ctx context.Context, topic string, changes Configs, validateOnly bool) error {
+	return c.alterConfigs(ctx, "the configs of topic "+topic, kmsg.ConfigResourceTypeTopic, topic, changes, validateOnly)
+}
+
 func (c *Cluster) alterConfigs(
 	ctx context.Context, request string, kind kmsg.ConfigResourceType, name string, changes Configs, validateOnly bool,
 ) error {

@@ -163,27 +163,3 @@ func FindConfig(configs []TopicConfig, key string) TopicConfig {
 	}
 	return TopicConfig{}
 }
-
-// AlterTopicConfigs sets the given configs, and deletes those whose value is nil.
-func (c *Cluster) AlterTopicConfigs(ctx context.Context, topic string, configs map[string]*string, validateOnly bool) error {
-	var changes []kadm.AlterConfig
-	for key, value := range configs {
-		change := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}
-		if value == nil {
-			change.Op = kadm.DeleteConfig
-		}
-		changes = append(changes, change)
-	}
-	alter := c.admin().AlterTopicConfigs
-	if validateOnly {
-		alter = c.admin().ValidateAlterTopicConfigs
-	}
-	request := "the configs of topic " + topic
-	results, err := alter(ctx, changes, topic)
-	for _, r := range results {
-		if r.Err != nil {
-			return c.rejection(request, r.Err, r.ErrMessage)
-		}
-	}
-	return c.RequestError(request, err)
-}
