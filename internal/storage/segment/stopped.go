@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
@@ -139,7 +139,7 @@ func (d *Stopped) missingData(l *Log) error {
 
 // Exported is one segment of a stopped log. Its batches have not been verified.
 type Exported struct {
-	Data     io.ReaderAt
+	Data     vfs.File // read-only
 	Size     int64
 	LogStart int64
 	Base     int64 // not above the offset of its first batch
@@ -148,6 +148,31 @@ type Exported struct {
 
 	Aborted   []storage.AbortedTxn // those that overlap it, in marker order
 	Producers []byte               // a snapshot, only if Next is the log end offset
+}
+
+// Scan checks each batch, and passes it to visit. A batch is valid only during the call.
+func (e Exported) Scan(visit func(record.Batch) error) error {
+	w := newScanner(e.Data, e.Size)
+	defer w.close()
+	for pos, next := int64(0), e.Base; pos < e.Size; {
+		b, err := w.header(pos)
+		if err == nil {
+			b, err = w.batch(b, pos)
+		}
+		if err != nil {
+			return fmt.Errorf("byte %d: %w", pos, err)
+		}
+		// The checksum does not cover the offset.
+		if b.BaseOffset() < next || b.BaseOffset() >= e.Next || b.NextOffset() > e.Next {
+			return fmt.Errorf("byte %d: offset %d is out of order", pos, b.BaseOffset())
+		}
+		pos += b.Size()
+		next = b.NextOffset()
+		if err := visit(b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Export passes the segments of a log to visit, oldest first, and then closes the log.
