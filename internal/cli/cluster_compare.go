@@ -20,6 +20,7 @@ type clusterCompare struct {
 	source, target client.Options
 	skip           []string
 	exclude        string
+	allowEmpty     bool
 }
 
 func newClusterCompare(a *app) *cobra.Command {
@@ -38,6 +39,7 @@ The command only reads. It exits with 1 if it finds a gap or cannot check someth
 	addInputFlag(c, &m.source.CommandConfig, "from-command-config", "Kafka client properties file for --from-bootstrap")
 	c.Flags().StringSliceVar(&m.skip, "skip", nil, "comma-separated `parts` to leave out: "+strings.Join(compare.Skippable, ", "))
 	c.Flags().StringVar(&m.exclude, "exclude", "", "regular expression for the whole names of topics and groups to leave out")
+	addAllowEmptyFlag(c, &m.allowEmpty)
 	completeFlag(c, "skip", compare.Skippable...)
 	return c
 }
@@ -62,6 +64,7 @@ func (m *clusterCompare) run(c *cobra.Command, _ []string) error {
 			return err
 		}
 		defer cluster.Close()
+		cluster.AllowEmpty = m.allowEmpty
 		listed, err := kadm.NewClient(cluster.Client).ListBrokers(ctx)
 		if err != nil {
 			return cluster.RequestError("the metadata request", err)

@@ -25,6 +25,7 @@ type topicCopy struct {
 	backup, fromProfile string
 	set, unset          []string
 	all, dryRun         bool
+	allowEmpty          bool
 }
 
 func newTopicCopy(a *app) *cobra.Command {
@@ -33,10 +34,11 @@ func newTopicCopy(a *app) *cobra.Command {
 		Use:   "copy [NAME...]",
 		Short: "copy topics and their groups' positions from a backup or another cluster",
 		Long: `Copy the configs and committed records of topics, and verify them. The records get new
-offsets, and each group's position moves with them. After an interruption, run the same
+offsets, and each group's position moves with them. With --keep-offsets, records and groups
+keep their numbers, and a later run copies only the rest. After an interruption, run the same
 command again. If the target's login is in a namespace, names lose their tenant's prefix.`,
 		Example: `  kaasd topic copy shop.orders --from-backup kaasd-backup --command-config admin.properties
-  kaasd topic copy --all --from-bootstrap old-kafka:9092 --command-config shop.properties`,
+  kaasd topic copy --all --keep-offsets --from-bootstrap old-kafka:9092 --command-config shop.properties`,
 		RunE: t.run,
 	}
 	addKafkaFlags(c, &t.target)
@@ -50,10 +52,16 @@ command again. If the target's login is in a namespace, names lose their tenant'
 	f.StringVar(&t.options.To, "to", "", "`name` of the copy, if it differs")
 	f.StringArrayVar(&t.set, "config", nil, configUsage)
 	f.StringArrayVar(&t.unset, "delete-config", nil, "`KEY` of a config of the source to leave out; may be repeated")
+	f.BoolVar(&t.options.KeepOffsets, "keep-offsets", false, "give each record its offset in the source; the target must be kaasd")
+	addAllowEmptyFlag(c, &t.allowEmpty)
 	f.BoolVar(&t.options.SkipGroups, "skip-groups", false, "leave all groups alone")
 	f.BoolVar(&t.options.AllowExpired, "allow-expired", false, "copy even if retention then deletes records")
 	f.BoolVar(&t.dryRun, "dry-run", false, "check and show the copy without making it")
 	return c
+}
+
+func addAllowEmptyFlag(c *cobra.Command, allow *bool) {
+	c.Flags().BoolVar(allow, "allow-empty-offsets", false, "treat the rest of a partition as empty if the broker returns nothing for 30 s")
 }
 
 func (t *topicCopy) checkFlags(c *cobra.Command, names []string) error {
@@ -105,6 +113,7 @@ func (t *topicCopy) openSource(ctx context.Context) (source topiccopy.Source, cl
 	if err != nil {
 		return nil, nil, exit.Errorf(exit.Code(err), "source: %s", sourceFlags.Replace(err.Error()))
 	}
+	cluster.AllowEmpty = t.allowEmpty
 	return topiccopy.Live{Cluster: cluster}, cluster.Close, nil
 }
 
@@ -173,10 +182,14 @@ func (t *topicCopy) report(topics []*topiccopy.Topic, groups []string) error {
 	if t.dryRun {
 		copied, moved = "would copy", "would move"
 	}
+	noun := "record"
+	if t.options.KeepOffsets {
+		noun = "new record"
+	}
 	for _, topic := range topics {
 		size := output.Count(topic.Partitions, "partition", "partitions")
 		if !t.dryRun {
-			size += ", " + output.Count(int(topic.Records), "record", "records")
+			size += ", " + output.Count(int(topic.Records), noun, noun+"s")
 		}
 		if topic.Present > 0 {
 			size += fmt.Sprintf(" (the target already had %d)", topic.Present)
@@ -190,9 +203,14 @@ func (t *topicCopy) report(topics []*topiccopy.Topic, groups []string) error {
 }
 
 func (t *topicCopy) noteLimits() {
-	t.note("note: a copy has its own offsets, so positions that are kept outside these groups are void")
+	switch {
+	case !t.options.KeepOffsets:
+		t.note("note: a copy has its own offsets, so positions that are kept outside these groups are void")
+	case t.backup != "":
+		t.note("note: the offsets after the backup's end are used again, so reset each consumer that stores a later offset itself")
+	}
 	if t.backup == "" {
-		t.note("note: the copy ends at the last stable offsets that the source had when it began")
+		t.note("note: the copy ends at the last stable offsets that the source had when it began, or later ones in compacted topics")
 	}
 	if t.dryRun {
 		t.note("not applied: --dry-run")

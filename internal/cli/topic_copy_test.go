@@ -176,7 +176,7 @@ func TestCopyStopsReadingABackupWhenInterrupted(t *testing.T) {
 	backup, err := topiccopy.OpenBackup(ctx, vfs.OS(), s.backup(s.data))
 	s.ok(err)
 	defer backup.Close()
-	err = backup.Read(ctx, client.Partition{Topic: "a.t", Stable: 2}, 0, func(record.Batch) error {
+	err = backup.Read(ctx, &client.Partition{Topic: "a.t", Stable: 2}, 0, false, func(record.Batch) error {
 		cancel()
 		return nil
 	})
@@ -204,7 +204,7 @@ func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
 	begin(first, "open", "undecided")
 	begin(second, "decided", "decided")
 	s.write(s.client(s.a), "t", "plain")
-	s.b.want("topic copy --all --from-command-config DIR/a.properties", "up to offset 4 of 7", "last stable offsets")
+	s.b.want("topic copy --all --from-command-config DIR/a.properties", `up to offset 4 of 7, where the transaction of "first" is open`, "last stable offsets")
 	s.b.want("topic consume t", `\Acommitted\n\z`)
 
 	// A backup between a decision and its markers has more of the transaction log, and of no other.
@@ -227,6 +227,10 @@ func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
 	s.b.want("topic copy a.t --from-backup "+s.backup(cut), `3 records \(the target already had 1\)`)
 	s.b.want("topic consume t", `\Acommitted\ndecided\nplain\n\z`)
 	s.b.want("group export", `\Adecided,t,0,1\nexported 1 offset`)
+
+	s.b.want("topic copy a.t --to kept --keep-offsets --from-backup "+s.backup(cut), "3 new records", "is open at offset 4", "used again")
+	s.b.want("topic consume kept -o json", `\A.*"offset":2,.*committed.*\n.*"offset":5,.*decided.*\n.*"offset":6,.*plain.*\n\z`)
+	s.b.want("group export decided", `kept,0,4\n`)
 }
 
 func TestCopyStopsBeforeItChangesAnything(t *testing.T) {
@@ -249,6 +253,8 @@ func TestCopyStopsBeforeItChangesAnything(t *testing.T) {
 	s.b.wantError(command+"--delete-config retention.ms", exit.Failed, "retention.ms=604800000 would delete")
 	s.b.wantError(command+"--config retention.bytes=10", exit.Failed, "retention.bytes=10 would delete")
 	s.b.wantError(command+"--config remote.storage.enable=true", exit.Rejected, "--delete-config")
+	s.b.wantError(command+"--config x.one=1 --config x.two=2", exit.Rejected, "with --delete-config x.one --delete-config x.two ")
+	s.b.wantError(command+"--skip-groups --keep-offsets --to used", exit.Failed, "used-0 differs from the source at offset 0")
 	s.a.wantError(command, exit.Usage, "its own source")
 	s.b.wantError("topic copy t --from-bootstrap "+s.address, exit.Unreachable, `source: .*\(use --from-command-config\)`)
 	s.b.wantError("topic copy t", exit.Usage, "name one source")

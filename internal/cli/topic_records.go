@@ -182,6 +182,7 @@ the end. With -o json, print one object per line, with keys, headers and offsets
 	c.Flags().BoolVar(&o.Follow, "follow", false, "wait for new records at the end of the topic")
 	c.Flags().BoolVar(&o.Uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
 	c.Flags().BoolVar(&o.Raw, "raw", false, "do not escape control characters and binary data; not for a terminal")
+	addAllowEmptyFlag(c, &o.AllowEmpty)
 	completeFlag(c, "from", "earliest", "latest")
 	return c
 }

@@ -115,9 +115,12 @@ func TestKilledTopicCopyContinues(t *testing.T) {
 		return n
 	}
 
-	for seed := range soak.Runs(2, 200) {
+	for seed := range soak.Runs(3, 200) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		command := "topic copy t " + []string{"--from-backup " + backup, "--from-bootstrap " + source.Address}[seed%2]
+		if seed%3 == 2 {
+			command += " --keep-offsets"
+		}
 		for range 5 {
 			killAt := copied() + rng.Int64N(records/3)
 			p, err := harness.Start(harness.Command(target.Binary, strings.Fields(command+" --bootstrap-server "+target.Address)...))

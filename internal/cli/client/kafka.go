@@ -36,6 +36,9 @@ type Cluster struct {
 	Pinned  *int32 // see Pin
 	via     *int32 // see Via
 
+	// AllowEmpty lets Fetch pass offsets for which the leader has returned nothing for 30 s.
+	AllowEmpty bool
+
 	settings      settings // of Connect, with only the mechanism that was accepted
 	produceErrors *produceErrors
 }

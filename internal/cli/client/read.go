@@ -15,11 +15,10 @@ import (
 	"kaasd/internal/ctxtime"
 )
 
-const (
-	fetchBytes = 1 << 20
-	// stallTimeout limits the time for which Read neither advances nor is throttled.
-	stallTimeout = 30 * time.Second
-)
+const fetchBytes = 1 << 20
+
+// stallTimeout limits the time for which Read neither advances nor is throttled.
+var stallTimeout = 30 * time.Second
 
 var decompressor = kgo.DefaultDecompressor()
 
@@ -62,19 +61,28 @@ func (c *Cluster) Read(ctx context.Context, p Partition, from int64, uncommitted
 // Decoder takes the batches of a response, and returns the offset after those that it could decode.
 type Decoder func(*kmsg.FetchResponseTopicPartition) (next int64, err error)
 
+// ErrOutOfRange is the cause of a Fetch outside the log.
+var ErrOutOfRange = errors.New("it was deleted, or the log was truncated, before it was read")
+
 // Fetch requests the batches at an offset until decode returns a higher one. It updates p.Leader.
 func (c *Cluster) Fetch(ctx context.Context, p *Partition, offset int64, uncommitted bool, decode Decoder) (next int64, err error) {
 	request := fmt.Sprintf("the request for offset %d of %s", offset, p)
+	end := p.Stable
+	if uncommitted {
+		end = p.End
+	}
+	onlyEmpty := true // since the deadline was set
 	for deadline := time.Now().Add(stallTimeout); ; {
 		f, err := c.fetch(ctx, *p, offset, uncommitted, decode)
+		onlyEmpty = onlyEmpty && f.emptyUpTo >= end
 		switch {
 		case err == nil && f.next > offset:
 			return f.next, nil
 		case err == nil && f.throttle > 0:
 			deadline = time.Now().Add(f.throttle + stallTimeout)
+			onlyEmpty = true
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			return 0, fmt.Errorf("%s no longer has offset %d of %s: it was deleted, or the log was truncated, before it was read",
-				c.Address, offset, p)
+			return 0, fmt.Errorf("%s no longer has offset %d of %s: %w", c.Address, offset, p, ErrOutOfRange)
 		case exit.Code(err) == exit.Input:
 			return 0, fmt.Errorf("cannot decode offset %d of %s on %s: %v", offset, p, c.Address, err)
 		case IsFinal(err):
@@ -85,6 +93,9 @@ func (c *Cluster) Fetch(ctx context.Context, p *Partition, offset int64, uncommi
 			c.refreshLeader(ctx, p)
 		}
 		if time.Now().After(deadline) {
+			if onlyEmpty {
+				return end, c.passEmpty(*p, offset, end)
+			}
 			return 0, c.RequestError(request, err)
 		}
 		if !ctxtime.Sleep(ctx, 100*time.Millisecond) {
@@ -93,9 +104,24 @@ func (c *Cluster) Fetch(ctx context.Context, p *Partition, offset int64, uncommi
 	}
 }
 
+// passEmpty decides on offsets that gave nothing. Redpanda's compaction can remove the end of a
+// log, but tiered storage and a cold cache also respond without records for a while.
+func (c *Cluster) passEmpty(p Partition, from, end int64) error {
+	fact := fmt.Sprintf("%s has returned nothing for the offsets %d to %d of %s for %v", c.Address, from, end-1, p, stallTimeout)
+	if !c.AllowEmpty {
+		return exit.Errorf(exit.Unreachable, "%s (if compaction has removed them, pass --allow-empty-offsets "+
+			"to topic copy, topic consume or cluster compare; if they are in slow storage, try again)", fact)
+	}
+	if c.settings.notef != nil {
+		c.settings.notef("note: %s, so they count as empty", fact)
+	}
+	return nil
+}
+
 type fetched struct {
-	next     int64
-	throttle time.Duration
+	emptyUpTo int64 // the readable end of the log, if the response has neither an error nor a batch
+	next      int64
+	throttle  time.Duration
 }
 
 // fetch sends one request. Records that cannot be decoded give the code exit.Input.
@@ -123,6 +149,12 @@ func (c *Cluster) fetch(ctx context.Context, p Partition, offset int64, uncommit
 	data := &resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(data.ErrorCode); err != nil {
 		return f, err
+	}
+	if len(data.RecordBatches) == 0 {
+		f.emptyUpTo = data.LastStableOffset
+		if uncommitted {
+			f.emptyUpTo = data.HighWatermark
+		}
 	}
 	f.next, err = decode(data)
 	if f.next > offset {

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/kafka"
@@ -22,6 +24,24 @@ func (c *Cluster) TransactionalIDs(ctx context.Context) ([]TransactionalID, erro
 		ids = append(ids, TransactionalID{t.TxnID, t.State})
 	}
 	return ids, c.RequestError("the request to list transactions", err)
+}
+
+// OpenTransaction names the transaction at p.Stable, as far as the client may see it.
+func (c *Cluster) OpenTransaction(ctx context.Context, p Partition) string {
+	var set kadm.TopicsSet
+	set.Add(p.Topic, p.Index)
+	described, _ := c.admin().DescribeProducers(ctx, set) // the name is only a help
+	for _, producer := range described.SortedProducers() {
+		if producer.CurrentTxnStartOffset != p.Stable {
+			continue
+		}
+		listed, _ := c.admin().ListTransactions(ctx, []int64{producer.ProducerID}, nil)
+		if ids := listed.TransactionalIDs(); len(ids) > 0 {
+			return fmt.Sprintf("the transaction of %q", ids[0])
+		}
+		return fmt.Sprint("the transaction of producer ", producer.ProducerID)
+	}
+	return "a transaction"
 }
 
 // DeleteTransactionalID aborts the ID's open transaction and makes the broker forget the

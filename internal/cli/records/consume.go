@@ -18,6 +18,7 @@ type Consumer struct {
 	Group        string          // commits the offsets of the records that were written
 	MaxRecords   int             // 0 is unlimited
 	Follow       bool
+	AllowEmpty   bool // see client.Cluster
 	Uncommitted  bool
 	JSON, Raw    bool
 	KeySeparator string // prints the key if set
@@ -31,6 +32,7 @@ func (c Consumer) Run(ctx context.Context, dial Dialer, w io.Writer) error {
 		return err
 	}
 	defer cluster.Close()
+	cluster.AllowEmpty = c.AllowEmpty
 	partitions, err := cluster.SelectPartitions(ctx, c.Topic, c.Partitions)
 	if err != nil {
 		return err

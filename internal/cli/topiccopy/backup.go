@@ -1,10 +1,7 @@
 package topiccopy
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"io"
 	"slices"
 
 	"kaasd/internal/cli/client"
@@ -147,7 +144,7 @@ func (b *Backup) uncommitted(id storage.Partition) (open []storage.AbortedTxn, e
 }
 
 // Read implements Source.
-func (b *Backup) Read(ctx context.Context, p client.Partition, from int64, visit func(record.Batch) error) error {
+func (b *Backup) Read(ctx context.Context, p *client.Partition, from int64, _ bool, visit func(record.Batch) error) error {
 	id := b.logOf(p.Topic, p.Index)
 	open, err := b.uncommitted(id)
 	if err != nil {
@@ -158,7 +155,7 @@ func (b *Backup) Read(ctx context.Context, p client.Partition, from int64, visit
 		if s.Next <= from {
 			return nil
 		}
-		return scanSegment(s, onlyCommitted(slices.Concat(s.Aborted, open), func(batch record.Batch) error {
+		return s.Scan(onlyCommitted(slices.Concat(s.Aborted, open), func(batch record.Batch) error {
 			stopped = ctx.Err()
 			if stopped == nil {
 				stopped = visit(batch)
@@ -170,37 +167,4 @@ func (b *Backup) Read(ctx context.Context, p client.Partition, from int64, visit
 		return b.damaged(err)
 	}
 	return stopped
-}
-
-// scanSegment checks each batch of a segment, and passes it to visit.
-func scanSegment(s segment.Exported, visit func(record.Batch) error) error {
-	file := bufio.NewReaderSize(io.NewSectionReader(s.Data, 0, s.Size), 64<<10)
-	var batch record.Batch
-	next := s.Base
-	for position := int64(0); position < s.Size; position += batch.Size() {
-		header, err := file.Peek(record.HeaderSize)
-		if err != nil {
-			return fmt.Errorf("byte %d: %w", position, err)
-		}
-		// The checksum covers neither the size nor the offset.
-		h := record.Batch(header)
-		fits := h.Size() >= record.HeaderSize && h.Size() <= s.Size-position
-		inOrder := h.BaseOffset() >= next && h.BaseOffset() < s.Next && h.NextOffset() <= s.Next
-		if !fits || !inOrder {
-			return fmt.Errorf("byte %d: invalid batch header", position)
-		}
-		batch = slices.Grow(batch[:0], int(h.Size()))[:h.Size()]
-		_, err = io.ReadFull(file, batch)
-		if err == nil {
-			err = batch.Check()
-		}
-		if err != nil {
-			return fmt.Errorf("byte %d: %w", position, err)
-		}
-		next = batch.NextOffset()
-		if err := visit(batch); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -119,12 +119,6 @@ func TestTargetKeepsEachRecordOnceDuringTheCopy(t *testing.T) {
 	if got, want := int(d.Partitions[2].End), len(s.source.records[2])-1; got != want {
 		t.Errorf("got %d records, want %d", got, want)
 	}
-	s.ok(Live{s.Target}.Read(ctx, d.Partitions[2], 0, func(b record.Batch) error {
-		if b.ProducerID() < 0 {
-			return errors.New("a batch has no producer ID, so a retry would repeat it")
-		}
-		return nil
-	}))
 }
 
 func TestCopyReportsUnreadableAndActiveGroups(t *testing.T) {

@@ -3,18 +3,18 @@ package topiccopy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/compare"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/codec/record"
 )
 
@@ -40,6 +40,7 @@ var whileCopying = map[string]string{
 // empty if it is unknown.
 func (c *Copy) inheritedConfigs(ctx context.Context, t *Topic) (defaults map[string]string, err error) {
 	t.previous, err = c.Target.TopicConfigs(ctx, t.Target)
+	t.unfinished = isCopying(t.previous)
 	// A config's synonyms omit log.retention.hours, so only a new topic shows the defaults.
 	probe := client.Topic{Name: t.Target + "-defaults", Partitions: 1, Replicas: -1}
 	ofNewTopic, _ := c.Target.ValidateTopic(ctx, probe, nil) // a permission or a limit can prevent it
@@ -91,7 +92,7 @@ func (c *Copy) planConfigs(ctx context.Context, t *Topic, source []client.TopicC
 	values["retention.ms"] = cmp.Or(values["retention.ms"], "604800000")
 	for _, old := range t.previous {
 		_, changes := t.after[old.Key]
-		if changes && old.Source == "topic" && old.Value != values[old.Key] && !isCopying(t.previous) {
+		if changes && old.Source == "topic" && old.Value != values[old.Key] && !t.unfinished {
 			c.Notef("note: topic %s loses its %s=%s (keep it with --config)", t.Target, old.Key, old.Value)
 		}
 	}
@@ -100,57 +101,51 @@ func (c *Copy) planConfigs(ctx context.Context, t *Topic, source []client.TopicC
 		t.batchBytes = min(t.batchBytes, limit-record.HeaderSize)
 	}
 
-	var err error
-	if t.existing > 0 {
-		err = c.Target.AlterTopicConfigs(ctx, t.Target, t.after, true)
-	} else {
-		_, err = c.Target.ValidateTopic(ctx, t.request(), own)
-	}
-	return values, client.WithRemedy(err, "change it with --config, or leave it out with --delete-config", kerr.InvalidConfig)
+	return values, c.validateConfigs(ctx, t, own)
 }
 
-// checkRetention fails if a topic with the given configs would delete copied records. Retention
-// deletes from the start of a log, so the first record decides.
-func (c *Copy) checkRetention(ctx context.Context, d Description, configs map[string]string) error {
-	if c.AllowExpired || !strings.Contains(configs["cleanup.policy"], "delete") {
+// validateConfigs adds the configs that the target rejects to c.rejected. A broker names only the
+// first, so each is then tried alone.
+func (c *Copy) validateConfigs(ctx context.Context, t *Topic, configs client.Configs) error {
+	validate := func(configs client.Configs) error {
+		if t.existing > 0 {
+			return c.Target.AlterTopicConfigs(ctx, t.Target, configs, true)
+		}
+		_, err := c.Target.ValidateTopic(ctx, t.request(), configs)
+		return err
+	}
+	if t.existing > 0 {
+		configs = t.after
+	}
+	err := validate(configs)
+	if !errors.Is(err, kerr.InvalidConfig) {
+		return err
+	}
+	err = client.WithRemedy(err, "change it with --config, or leave it out with --delete-config", kerr.InvalidConfig)
+	for key, value := range configs {
+		if c.rejected[key] == nil {
+			alone := validate(client.Configs{key: value})
+			if !errors.Is(alone, kerr.InvalidConfig) {
+				continue
+			}
+			c.rejected[key] = alone
+		}
+		err = nil
+	}
+	return err
+}
+
+// rejectedConfigs reports what validateConfigs has found in all topics.
+func (c *Copy) rejectedConfigs() error {
+	if len(c.rejected) == 0 {
 		return nil
 	}
-	limit := func(key string) (int64, bool) {
-		n, err := strconv.ParseInt(configs[key], 10, 64)
-		return n, err == nil && n >= 0
+	var errs []error
+	flags := ""
+	for _, key := range slices.Sorted(maps.Keys(c.rejected)) {
+		errs = append(errs, c.rejected[key])
+		flags += " --delete-config " + key
 	}
-	deletes := func(key, what string) error {
-		return fmt.Errorf("%s=%s would delete records of the copy: %s (keep them with --config %s=-1, or pass --allow-expired)",
-			key, configs[key], what, key)
-	}
-	maxBytes, bySize := limit("retention.bytes")
-	maxAge, byAge := limit("retention.ms")
-	for _, p := range d.Partitions {
-		size, known := d.Sizes[p.Index]
-		if bySize && !known {
-			err := c.Source.Read(ctx, p, p.Start, func(b record.Batch) error {
-				size += b.Size()
-				return nil
-			})
-			if err != nil {
-				return err
-			}
-		}
-		if bySize && size > maxBytes {
-			return deletes("retention.bytes", fmt.Sprintf("%s has %s", p, bytesize.Approx(float64(size))))
-		}
-		if !byAge {
-			continue
-		}
-		err := readRecords(ctx, c.Source, p, p.Start, func(first record.Record, _ record.Codec) error {
-			if first.Timestamp < 0 || time.Now().UnixMilli()-first.Timestamp <= maxAge {
-				return errEnough
-			}
-			return deletes("retention.ms", fmt.Sprintf("%s begins at %s", p, time.UnixMilli(first.Timestamp).UTC().Format(time.RFC3339)))
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	advice := fmt.Errorf("change them with --config, or leave them out with%s (both apply to each topic of the command)", flags)
+	return exit.Wrap(exit.Rejected, errors.Join(append(errs, advice)...))
 }

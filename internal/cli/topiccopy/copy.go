@@ -16,7 +16,6 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -37,6 +36,7 @@ type Options struct {
 	To      string         // the new name, if there is one topic
 	Configs client.Configs // replace those of the source; a nil value leaves one out
 
+	KeepOffsets  bool
 	SkipGroups   bool
 	AllowExpired bool // copy even if retention then deletes records
 
@@ -49,8 +49,8 @@ type Topic struct {
 	Source     string `json:"source"`
 	Target     string `json:"target"`
 	Partitions int    `json:"partitions"`
-	Present    int64  `json:"present_records"` // that the target had before this run
-	Records    int64  `json:"records"`         // that it has after Run
+	Present    int64  `json:"present_records"` // that the target had before this run; not counted with KeepOffsets
+	Records    int64  `json:"records"`         // Present, and those that Run has added
 
 	prefix        string               // that the source's name loses
 	existing      int                  // partitions that the target had
@@ -58,6 +58,10 @@ type Topic struct {
 	during, after client.Configs
 	batchBytes    int
 	partitions    []*partition
+
+	unfinished                   bool // the target had the configs of whileCopying
+	queue                        bool // a share group has a position in the source
+	sourceCleanup, targetCleanup cleanup
 }
 
 func (t *Topic) request() client.Topic {
@@ -69,12 +73,13 @@ type Copy struct {
 	Options
 	Topics []*Topic
 
-	unprefixed []*stored.Tenant // of the source, if the target is a namespace
-	partitions []*partition
-	moves      map[string]*move // by the name on the target
-	unmoved    []error
-	producer   kafka.Producer
-	progress   progress
+	unprefixed   []*stored.Tenant // of the source, if the target is a namespace
+	partitions   []*partition
+	rejected     map[string]error // configs that the target does not take, by key
+	moves        map[string]*move // by the name on the target
+	unmoved      []error
+	namesOffsets bool // the target stores a batch only at the offset that it names
+	progress     progress
 }
 
 // conflict is a failure after which another run cannot continue.
@@ -107,28 +112,38 @@ func unfinished(ctx context.Context, err error) error {
 	return exit.Join(exit.Code(err), []error{err, errors.New(state)})
 }
 
-func (c *Copy) copyTopics(ctx context.Context) (err error) {
+func (c *Copy) copyTopics(ctx context.Context) error {
 	for _, t := range c.Topics {
 		if err := c.prepare(ctx, t); err != nil {
 			return err
 		}
 	}
-	err = await(ctx, func() (err error) {
-		c.producer.ID, c.producer.Epoch, err = c.Target.ProducerID(ctx)
-		return client.NeedsWrite(c.Target.RequestError("the request for a producer ID", err), c.Topics[0].Target)
-	})
-	if err != nil {
-		return err
+	if !c.namesOffsets {
+		if err := c.chooseProducers(ctx); err != nil {
+			return err
+		}
 	}
-	remaining := func(p *partition) int64 { return p.source.Stable - p.next }
+	remaining := func(p *partition) int64 { return max(p.source.Stable-p.next, 0) }
 	if err := c.eachPartition(ctx, "copying", remaining, c.copyRecords); err != nil {
 		return err
 	}
-	for _, p := range c.partitions {
-		p.topic.Records += p.taken.records
+	unverified := func(p *partition) int64 { return p.taken.records }
+	if err := c.eachPartition(ctx, "verifying", unverified, c.verify); err != nil {
+		return err
 	}
-	unverified := func(p *partition) int64 { return p.taken.records - p.verified.records }
-	return c.eachPartition(ctx, "verifying", unverified, c.verify)
+	for _, p := range c.partitions {
+		if c.KeepOffsets {
+			p.topic.Records += p.appended
+		} else {
+			p.topic.Records += p.end - p.target.Start
+		}
+	}
+	for _, t := range c.Topics {
+		if err := c.moveStarts(ctx, t, false); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // prepare creates or alters the target, and waits until the brokers have applied that.
@@ -154,6 +169,9 @@ func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
 		}
 		for i := t.existing; i < t.Partitions; i++ {
 			t.partitions[i].target = d.Partitions[i]
+		}
+		if err := c.moveStarts(ctx, t, true); err != nil {
+			return err
 		}
 		// Without this permission, the topic would never get its real configs.
 		return c.Target.AlterTopicConfigs(ctx, t.Target, t.after, true)

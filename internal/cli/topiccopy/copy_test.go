@@ -85,7 +85,7 @@ func (s *randomSource) Describe(context.Context, string) (Description, error) {
 	return s.Description, nil
 }
 
-func (s *randomSource) Read(_ context.Context, p client.Partition, _ int64, visit func(record.Batch) error) error {
+func (s *randomSource) Read(_ context.Context, p *client.Partition, _ int64, _ bool, visit func(record.Batch) error) error {
 	for _, b := range s.batches[p.Index] {
 		if err := s.onBatch(); err != nil {
 			return err

@@ -1,18 +1,25 @@
 // Package topiccopy copies topics with their configs and their groups' positions, from a single
-// node's backup or from a Kafka cluster. It is an ordinary client of the target.
+// node's backup or from a Kafka cluster that may produce, compact and expire meanwhile.
 //
-//  1. Plan changes nothing. It checks the groups, the configs and retention, and that the
-//     records which a target already has are the first of its source.
+//  1. Plan changes nothing. It checks the groups, the configs and retention, and finds the place
+//     in the source at which each partition continues: by the records' contents (match.go), or
+//     by their offsets if those are kept (offsets.go).
 //  2. The target gets configs under which it rejects, restamps and deletes no record.
-//  3. An idempotent producer appends the remaining committed records. Each batch must get the
-//     offset that follows the previous one, so the n-th record's offset is known, and with it
-//     each group's new position.
-//  4. The target is read back, and compared with a checksum of what was read from the source.
-//     The source is read only once, so it may compact meanwhile.
-//  5. The groups' positions are committed.
-//  6. The topics get their real configs. This comes last, because a target that has compacted
-//     fails the check of step 1, and an interrupted run could then never move its groups.
+//  3. The remaining committed records are appended. Each batch must get the offset that follows
+//     the previous one, so each group's new position is known. A compacted source is read to its
+//     current end, because a record after the planned end can have replaced one before it.
+//  4. What was appended is read back, and compared with a checksum of what was read from the source.
+//  5. If offsets are kept, each partition gets the start offset of its source.
+//  6. The groups' positions are committed.
+//  7. The topics get their real configs. This comes last, because a target with new offsets that
+//     has compacted fails step 1, and an interrupted run could then never move its groups.
 //
-// The target holds all progress, so a run can be killed at any point and repeated. Memory is a
-// few batches for each partition in progress.
+// The target holds all progress, so a run can be killed at any point and repeated. A batch of a
+// killed run can still arrive during the next. kaasd stores a batch only at the offset that it
+// names. For other brokers, a run continues the producer ID and sequence of the target's last
+// batch, if there is one. Either way only one of two rival batches is stored, and a run that
+// loses repeats step 1 for that partition.
+//
+// Memory is a few batches for each partition in progress. Step 1 also holds a hash of each key
+// that compaction has removed from only one side, until it meets the key's next record.
 package topiccopy

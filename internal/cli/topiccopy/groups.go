@@ -26,10 +26,17 @@ func (c *Copy) planGroups(ctx context.Context, groups []Group) error {
 		partitions[p.source.Key()] = p
 	}
 	for _, g := range groups {
-		c.planGroup(g, partitions)
+		for key := range g.Offsets {
+			if p := partitions[key]; p != nil && g.IsShare() {
+				p.topic.queue = true // also with SkipGroups, because a later run can move the group
+			}
+		}
+		if !c.SkipGroups {
+			c.planGroup(g, partitions)
+		}
 	}
 	for _, p := range c.partitions {
-		slices.SortFunc(p.unmapped, func(a, b *position) int { return cmp.Compare(a.source, b.source) })
+		slices.SortFunc(p.positions, func(a, b *position) int { return cmp.Compare(a.source, b.source) })
 	}
 	if len(c.moves) == 0 {
 		return nil
@@ -69,7 +76,7 @@ func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partitio
 		}
 		at := &position{source: offset, target: -1}
 		c.moves[name].positions[client.TopicPartition{Topic: p.topic.Target, Partition: key.Partition}] = at
-		p.unmapped = append(p.unmapped, at)
+		p.positions = append(p.positions, at)
 		moved = true
 	}
 	if foreign {
@@ -82,7 +89,7 @@ func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partitio
 
 // noteRewinds names the groups that have read further on the target, as in a topic that was never lost.
 func (c *Copy) noteRewinds(ctx context.Context) {
-	if !slices.ContainsFunc(c.Topics, func(t *Topic) bool { return t.Present > 0 }) {
+	if !slices.ContainsFunc(c.partitions, func(p *partition) bool { return p.target.End > p.target.Start }) {
 		return
 	}
 	for _, name := range c.Groups() {
@@ -107,6 +114,9 @@ func (c *Copy) moveGroups(ctx context.Context) (moved []string, err error) {
 		offsets := client.Offsets{}
 		for key, at := range m.positions {
 			offsets[key] = at.target
+			if c.KeepOffsets && at.target != at.source {
+				c.Notef("warning: group %s gets offset %d instead of %d in %s, where the copy ends", name, at.target, at.source, key)
+			}
 		}
 		_, err := c.Target.SetGroupOffsets(ctx, m.group, offsets)
 		if err == nil {

@@ -3,6 +3,9 @@ package topiccopy
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -68,13 +71,36 @@ func (l Live) Groups(ctx context.Context) (groups []Group, err error) {
 	return groups, err
 }
 
+// catchUpTimeout limits the time for which a read that follows a log comes no closer to its end.
+var catchUpTimeout = 30 * time.Second
+
 // Read implements Source.
-func (l Live) Read(ctx context.Context, p client.Partition, from int64, visit func(record.Batch) error) error {
+func (l Live) Read(ctx context.Context, p *client.Partition, from int64, follow bool, visit func(record.Batch) error) error {
+	planned := p.Stable
+	closest := int64(math.MaxInt64)
+	var closestAt time.Time
 	for from < p.Stable {
 		var f fetched
-		next, err := l.Cluster.Fetch(ctx, &p, from, false, f.decode)
-		if err != nil {
+		next, err := l.Cluster.Fetch(ctx, p, from, false, f.decode)
+		if errors.Is(err, client.ErrOutOfRange) {
+			now, listErr := l.current(ctx, *p)
+			if listErr != nil || now.Start <= from || now.End < p.Stable {
+				return errors.Join(err, listErr)
+			}
+			p.Start = now.Start
+			f = fetched{stable: now.Stable}
+			next = now.Start
+		} else if err != nil {
 			return client.NeedsRead(err, p.Topic, "")
+		}
+		if follow {
+			p.Stable = max(p.Stable, f.stable)
+		}
+		if behind := p.Stable - next; from < planned || behind < closest {
+			closest, closestAt = behind, time.Now()
+		} else if time.Since(closestAt) > catchUpTimeout {
+			return fmt.Errorf("the copy of the compacted topic %s cannot catch up with its producers, and could lack keys: "+
+				"partition %d is %d offsets behind (stop the producers, or raise the copy's quotas)", p.Topic, p.Index, behind)
 		}
 		filter := onlyCommitted(f.aborted, visit)
 		for _, b := range f.batches {
@@ -87,14 +113,24 @@ func (l Live) Read(ctx context.Context, p client.Partition, from int64, visit fu
 	return nil
 }
 
+// current returns p with its present offsets.
+func (l Live) current(ctx context.Context, p client.Partition) (client.Partition, error) {
+	now, err := l.Cluster.SelectPartitions(ctx, p.Topic, []int32{p.Index})
+	if err != nil {
+		return p, err
+	}
+	return now[0], nil
+}
+
 // fetched is one partition of a Fetch response.
 type fetched struct {
+	stable  int64
 	batches []record.Batch
 	aborted []storage.AbortedTxn
 }
 
 func (f *fetched) decode(data *kmsg.FetchResponseTopicPartition) (next int64, err error) {
-	*f = fetched{}
+	*f = fetched{stable: data.LastStableOffset}
 	for _, t := range data.AbortedTransactions {
 		f.aborted = append(f.aborted, storage.AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
 	}

@@ -2,10 +2,9 @@ package topiccopy
 
 import (
 	"context"
-	"encoding/binary"
+	"errors"
 	"fmt"
-	"hash/maphash"
-	"math"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,27 +12,8 @@ import (
 	"kaasd/internal/codec/record"
 )
 
-var seed = maphash.MakeSeed()
-
-// checksum covers a sequence of records: their order, and all but their offsets.
-type checksum struct {
-	records int64
-	sum     uint64
-}
-
-func (c *checksum) add(r record.Record) {
-	field := func(b []byte) uint64 {
-		if b == nil {
-			return 0
-		}
-		return maphash.Bytes(seed, b)
-	}
-	c.records++
-	c.sum = maphash.Comparable(seed, [...]uint64{c.sum, uint64(r.Timestamp), field(r.Key), field(r.Value)})
-	for _, h := range r.Headers {
-		c.sum = maphash.Comparable(seed, [...]uint64{c.sum, maphash.String(seed, h.Key), field(h.Value)})
-	}
-}
+// maxLateBatches is how often a partition gives way to the batches of earlier runs.
+const maxLateBatches = 10
 
 // position is a group's offset in one partition.
 type position struct {
@@ -41,162 +21,114 @@ type position struct {
 	target int64 // -1 until it is known
 }
 
-// partition is the copy of one partition.
-type partition struct {
-	topic          *Topic
-	source, target client.Partition
-
+// place is how far a partition is copied.
+type place struct {
 	next     int64       // offset in the source at which to continue
-	taken    checksum    // of the source's records below next
-	verified checksum    // of the target's first records
-	unmapped []*position // not below next, in ascending order
+	end      int64       // the same in the target
+	unmapped []*position // not below next
 }
 
-// end returns the offset that the next record gets in the target.
-func (p *partition) end() int64 { return p.target.Start + p.taken.records }
-
-// take counts the next record of the source as copied.
-func (p *partition) take(r record.Record) {
-	p.mapPositions(r.Offset)
-	p.taken.add(r)
-	p.next = r.Offset + 1
+// take counts the source's record at an offset as the next one of the target.
+func (p *place) take(offset int64) {
+	p.mapPositions(offset)
+	p.next = offset + 1
+	p.end++
 }
 
 // mapPositions moves the positions up to an offset of the source to the next record.
-func (p *partition) mapPositions(through int64) {
+func (p *place) mapPositions(through int64) {
 	for len(p.unmapped) > 0 && p.unmapped[0].source <= through {
-		p.unmapped[0].target = p.end()
+		p.unmapped[0].target = p.end
 		p.unmapped = p.unmapped[1:]
 	}
 }
 
-// readTarget extends p.verified up to an offset.
-func (c *Copy) readTarget(ctx context.Context, p *partition, end int64) error {
-	target := p.target
-	target.Stable = end
-	return readRecords(ctx, Live{c.Target}, target, target.Start+p.verified.records, func(r record.Record, _ record.Codec) error {
-		p.verified.add(r)
-		if p.verified.records%progressRecords == 0 {
-			c.progress.advance(p.topic.Target, progressRecords)
-		}
-		return nil
-	})
+// partition is the copy of one partition.
+type partition struct {
+	topic          *Topic
+	source, target client.Partition
+	positions      []*position // in ascending order
+	conflict       error       // of Plan
+
+	place
+	resumed  int64    // the target's end at the last match
+	taken    checksum // of the records from there on
+	appended int64    // records, in this run
+	producer producer // unless the batches name their offsets
+
+	// These apply if offsets are kept.
+	current    time.Time // the source has dropped no tombstone from before then that the target needs
+	suspect    bool      // a gap that this run has copied can hide a tombstone
+	unverified bool      // the source has none of the target's records, so they must stay
 }
 
-// matchPrefix takes the records that the target already has, or fails if it has others.
-func (c *Copy) matchPrefix(ctx context.Context, p *partition) error {
-	existing := p.target.End - p.target.Start
-	if existing == 0 {
-		return nil
-	}
-	other := fmt.Errorf("%s has records that are not the first ones of the source (%s)", p.target, useAnotherName)
-	if existing > p.source.Stable-p.source.Start {
-		return other
-	}
-	if err := c.readTarget(ctx, p, p.target.Stable); err != nil {
-		return err
-	}
-	err := readRecords(ctx, c.Source, p.source, p.next, func(r record.Record, _ record.Codec) error {
-		p.take(r)
-		if p.taken.records == existing {
-			return errEnough
-		}
-		return nil
-	})
-	if err == nil && (p.taken != p.verified || p.taken.records != existing) {
-		return other
-	}
-	return err
-}
-
-// copyRecords appends the remaining records. It encodes one batch while it sends the previous.
+// copyRecords appends the remaining records.
 func (c *Copy) copyRecords(ctx context.Context, p *partition) error {
+	if p.current.IsZero() {
+		p.current = time.Now()
+	}
+	for range maxLateBatches {
+		err := c.transfer(ctx, p)
+		if !errors.Is(err, errOvertaken) {
+			return err
+		}
+		p.target, err = Live{c.Target}.current(ctx, p.target)
+		if err != nil {
+			return err
+		}
+		err = c.match(ctx, p)
+		if isConflict(err) {
+			return conflict{fmt.Errorf("an earlier run or another producer has written to %s during the copy: %w", p.target, err)}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("another copy is writing to %s (stop it)", p.target)
+}
+
+// transfer encodes the batches of one request while it sends the previous one.
+func (c *Copy) transfer(ctx context.Context, p *partition) error {
 	tasks, ctx := errgroup.WithContext(ctx)
-	batches := make(chan record.Batch)
+	requests := make(chan []record.Batch)
 	target := p.target
-	want := p.end()
 	tasks.Go(func() error {
-		for b := range batches {
-			offset, err := c.Target.Append(ctx, &target, b)
-			if err != nil {
+		for batches := range requests {
+			if err := c.send(ctx, &target, batches); err != nil {
 				return err
 			}
-			if offset != want {
-				return conflict{fmt.Errorf("another producer has written to %s during the copy (%s)", target, useAnotherName)}
+			for _, b := range batches {
+				p.appended += int64(b.Count())
 			}
-			want += int64(b.Count())
 		}
 		return nil
 	})
 	tasks.Go(func() error {
-		defer close(batches)
-		return c.encode(ctx, p, batches)
+		defer close(requests)
+		return c.encode(ctx, p, requests)
 	})
 	return tasks.Wait()
 }
 
-// encode joins the remaining records into batches, each with the codec of its first record.
-func (c *Copy) encode(ctx context.Context, p *partition, batches chan<- record.Batch) error {
-	var codec record.Codec
-	var sequence int32
-	builder := record.NewBuilder(codec)
-	reported := p.next
-	// The channel has no buffer, so once it has taken a batch, the one before is no longer in use.
-	var sending, spare record.Batch
-	flush := func() error {
-		if builder.Len() == 0 {
-			return nil
-		}
-		b := builder.Producer(c.producer.ID, c.producer.Epoch, sequence).BatchIn(spare)
-		sending, spare = b, sending
-		sequence = (b.LastSequence() + 1) & math.MaxInt32
-		c.progress.advance(p.topic.Target, p.next-reported)
-		reported = p.next
-		select {
-		case batches <- b:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	err := readRecords(ctx, c.Source, p.source, p.next, func(r record.Record, stored record.Codec) error {
-		// Producers leave a batch uncompressed if that is smaller. Such batches join their
-		// neighbors, or each would need a request of its own.
-		newCodec := codec == record.None && stored != record.None
-		if newCodec || builder.Len()+maxEncodedSize(r) > p.topic.batchBytes {
-			if err := flush(); err != nil {
-				return err
-			}
-			codec = stored
-			builder.Reset(codec)
-		}
-		builder.Add(r.Timestamp, r.Key, r.Value, r.Headers...)
-		p.take(r)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	p.mapPositions(math.MaxInt64)
-	return flush()
-}
-
-func maxEncodedSize(r record.Record) int {
-	size := 1 + binary.MaxVarintLen64 + 5*binary.MaxVarintLen32 + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += 2*binary.MaxVarintLen32 + len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
 // verify reads back what copyRecords has appended.
 func (c *Copy) verify(ctx context.Context, p *partition) error {
-	if err := c.readTarget(ctx, p, p.end()); err != nil {
+	p.target.Stable, p.target.End = p.end, p.end
+	var stored checksum
+	err := readRecords(ctx, Live{c.Target}, &p.target, p.resumed, false, func(r record.Record, _ record.Batch) error {
+		stored.add(r)
+		if stored.records%progressRecords == 0 {
+			c.progress.advance(p.topic.Target, progressRecords)
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
 		return err
-	}
-	if p.verified != p.taken {
-		return conflict{fmt.Errorf("the %d records in %s differ from the %d that were copied, as after a change of its configs (%s)",
-			p.verified.records, p.target, p.taken.records, useAnotherName)}
+	case stored != p.taken:
+		return conflict{fmt.Errorf("the %d new records in %s differ from the %d that were copied, as after a change of its configs (%s)",
+			stored.records, p.target, p.taken.records, useAnotherName)}
+	case p.suspect:
+		return c.compareOffsets(ctx, p, 0)
 	}
 	return nil
 }

@@ -10,8 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/codec/record"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -19,7 +21,7 @@ const useAnotherName = "copy to another name with --to, or stop the topic's prod
 
 // Plan checks that the copy can be made, and changes nothing.
 func Plan(ctx context.Context, o Options) (*Copy, error) {
-	c := &Copy{Options: o, moves: map[string]*move{}, progress: progress{show: o.Progress}}
+	c := &Copy{Options: o, moves: map[string]*move{}, rejected: map[string]error{}, progress: progress{show: o.Progress}}
 	tenants := o.Source.Tenants(ctx)
 	if (Live{o.Target}).namespace(ctx) != nil {
 		c.unprefixed = tenants
@@ -28,28 +30,31 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.namesOffsets, err = o.Target.KeepsOffsets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if o.KeepOffsets && !c.namesOffsets {
+		return nil, fmt.Errorf("%s cannot keep offsets: each of its brokers must be kaasd 0.6.0 or later", o.Target.Address)
+	}
 	// The positions are read before the ends of the logs, so that none has passed those.
-	var groups []Group
-	if !o.SkipGroups {
-		groups, err = o.Source.Groups(ctx)
-		if err != nil {
-			return nil, err
-		}
+	groups, err := o.Source.Groups(ctx)
+	if err != nil && !o.SkipGroups {
+		return nil, err
 	}
 	for _, name := range names {
 		if err := c.planTopic(ctx, name); err != nil {
 			return nil, err
 		}
 	}
+	if err := c.rejectedConfigs(); err != nil {
+		return nil, err
+	}
 	if err := c.planGroups(ctx, groups); err != nil {
 		return nil, err
 	}
-	existing := func(p *partition) int64 { return p.target.End - p.target.Start }
-	if err := c.eachPartition(ctx, "checking the target", existing, c.matchPrefix); err != nil {
+	if err := c.matchAll(ctx); err != nil {
 		return nil, err
-	}
-	for _, p := range c.partitions {
-		p.topic.Present += p.taken.records
 	}
 	c.noteRewinds(ctx)
 	return c, nil
@@ -125,10 +130,11 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 		return exit.Usagef("%s and %s are not of one tenant, but the target is one namespace (select one with --tenant)", c.Topics[0].Source, name)
 	}
 	for _, p := range d.Partitions {
-		t.partitions = append(t.partitions, &partition{topic: t, source: p, next: p.Start})
-		if p.Stable < p.End {
-			c.Notef("note: %s is copied up to offset %d of %d, where a transaction is open", p, p.Stable, p.End)
+		if c.KeepOffsets && p.Stable > record.MaxGapEnd {
+			return fmt.Errorf("%s ends at offset %d, and --keep-offsets works up to %d", p, p.Stable, int64(record.MaxGapEnd))
 		}
+		t.partitions = append(t.partitions, &partition{topic: t, source: p})
+		c.noteOpenTransaction(ctx, p)
 	}
 	c.Topics = append(c.Topics, t)
 	c.partitions = append(c.partitions, t.partitions...)
@@ -141,7 +147,32 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return c.checkRetention(ctx, d, configs)
+	t.targetCleanup = cleanupOf(func(key string) string { return configs[key] })
+	t.sourceCleanup = cleanupOf(func(key string) string {
+		return cmp.Or(client.FindConfig(d.Configs, key).Value, defaults[key]) // a backup lacks its broker's defaults
+	})
+	return c.checkRetention(ctx, t, d)
+}
+
+func (c *Copy) noteOpenTransaction(ctx context.Context, p client.Partition) {
+	switch s := c.Source.(type) {
+	case Live:
+		if p.Stable < p.End {
+			c.Notef("note: %s is copied up to offset %d of %d, where %s is open", p, p.Stable, p.End, s.Cluster.OpenTransaction(ctx, p))
+		}
+	case *Backup:
+		open, _ := s.uncommitted(s.logOf(p.Topic, p.Index)) // Read reports the error
+		if c.KeepOffsets && len(open) > 0 {
+			c.Notef("warning: the transaction of producer %d is open at offset %d of %s, and becomes a gap; "+
+				"do not continue this copy from a source in which it has committed", open[0].ProducerID, open[0].FirstOffset, p)
+		}
+	}
+}
+
+// isLive reports whether the source can change.
+func (c *Copy) isLive() bool {
+	_, live := c.Source.(Live)
+	return live
 }
 
 // inspectTarget finds the partitions that the target has, and returns the configs that it inherits.

@@ -22,7 +22,10 @@ type Source interface {
 	Groups(ctx context.Context) ([]Group, error)
 	// Read passes the committed batches from an offset up to p.Stable to visit, until that fails.
 	// It may add earlier ones. A batch is valid only during the call.
-	Read(ctx context.Context, p client.Partition, from int64, visit func(record.Batch) error) error
+	//
+	// If the log's start passes the position, Read raises p.Start and continues there. With follow,
+	// it also raises p.Stable with each response, and so ends only at the current end of the log.
+	Read(ctx context.Context, p *client.Partition, from int64, follow bool, visit func(record.Batch) error) error
 }
 
 // Description is a topic of the source.
@@ -43,8 +46,11 @@ type Group struct {
 var errEnough = errors.New("no more records are needed")
 
 // readRecords passes the committed records from an offset up to p.Stable to visit.
-func readRecords(ctx context.Context, s Source, p client.Partition, from int64, visit func(record.Record, record.Codec) error) error {
-	err := s.Read(ctx, p, from, func(b record.Batch) error {
+func readRecords(
+	ctx context.Context, s Source, p *client.Partition, from int64, follow bool,
+	visit func(record.Record, record.Batch) error,
+) error {
+	err := s.Read(ctx, p, from, follow, func(b record.Batch) error {
 		if b.NextOffset() <= from {
 			return nil
 		}
@@ -52,10 +58,10 @@ func readRecords(ctx context.Context, s Source, p client.Partition, from int64, 
 			if err != nil {
 				return fmt.Errorf("the batch at offset %d of %s is damaged: %w", b.BaseOffset(), p, err)
 			}
-			if r.Offset < from || r.Offset >= p.Stable {
+			if r.Offset < max(from, p.Start) || r.Offset >= p.Stable {
 				continue
 			}
-			if err := visit(r, b.Codec()); err != nil {
+			if err := visit(r, b); err != nil {
 				return err
 			}
 		}

@@ -11,7 +11,17 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
 )
+
+type segmentFile struct {
+	vfs.File
+	data []byte
+}
+
+func (f segmentFile) ReadAt(p []byte, at int64) (int, error) {
+	return bytes.NewReader(f.data).ReadAt(p, at)
+}
 
 func FuzzBatches(f *testing.F) {
 	first := record.NewBuilder(record.Gzip).Add(1, nil, []byte("a")).Batch()
@@ -21,8 +31,8 @@ func FuzzBatches(f *testing.F) {
 	f.Add([]byte(slices.Concat(first, second[:20])))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var scanned []byte
-		s := segment.Exported{Data: bytes.NewReader(data), Size: int64(len(data)), Next: 1000}
-		err := scanSegment(s, func(b record.Batch) error {
+		s := segment.Exported{Data: segmentFile{data: data}, Size: int64(len(data)), Next: 1000}
+		err := s.Scan(func(b record.Batch) error {
 			scanned = append(scanned, b...)
 			return nil
 		})
@@ -41,7 +51,7 @@ func TestChecksumCoversEveryField(t *testing.T) {
 	a, b := []byte("a"), []byte("b")
 	seen := map[uint64]bool{}
 	for i, records := range [][]record.Record{
-		{{}}, {{}, {}}, {{Timestamp: 1}}, {{Key: a}}, {{Value: a}}, {{Key: []byte{}}}, {{Value: []byte{}}},
+		{{}}, {{}, {}}, {{Offset: 1}}, {{Timestamp: 1}}, {{Key: a}}, {{Value: a}}, {{Key: []byte{}}}, {{Value: []byte{}}},
 		{{Value: a}, {Value: b}}, {{Value: b}, {Value: a}},
 		{{Headers: []record.Header{{}}}}, {{Headers: []record.Header{{Key: "a"}}}}, {{Headers: []record.Header{{Value: a}}}},
 	} {
@@ -66,12 +76,12 @@ func TestSegmentWithDamageOutsideTheChecksum(t *testing.T) {
 	at := func(offset int64) record.Batch { return batchAt(offset, record.NewBuilder(record.None)) }
 	long := at(1)
 	long[9]++ // in the length
-	for name, second := range map[string]record.Batch{"repeated offset": at(0), "offset past the end": at(2), "length": long} {
+	for want, second := range map[string]record.Batch{"offset 0 is out": at(0), "offset 2 is out": at(2), "batch needs": long} {
 		data := slices.Concat(at(0), second)
-		s := segment.Exported{Data: bytes.NewReader(data), Size: int64(len(data)), Next: 2}
-		err := scanSegment(s, func(record.Batch) error { return nil })
-		if err == nil || !strings.Contains(err.Error(), "invalid batch header") {
-			t.Errorf("%s: got %v, want an invalid header", name, err)
+		s := segment.Exported{Data: segmentFile{data: data}, Size: int64(len(data)), Next: 2}
+		err := s.Scan(func(record.Batch) error { return nil })
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
