@@ -162,7 +162,8 @@ func TestWhatEndsTheWaitOfAnIdleSession(t *testing.T) {
 	}
 }
 
-// A topic in debt throttles a session only if its idle partitions are in debt too.
+// A topic in debt throttles a session only if its idle partitions are in debt too. A session that
+// has read nothing is quiet.
 func TestTopicRulesCountIdlePartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
@@ -177,7 +178,11 @@ func TestTopicRulesCountIdlePartitions(t *testing.T) {
 		for _, s := range []*idleSession{both, both, limited, idle} {
 			throttled = append(throttled, s.fetch(new(message.FetchRequest)).ThrottleTimeMs > 0)
 		}
-		wantList(t, "throttled", throttled, false, false, true, true)
+		wantList(t, "throttled", throttled, false, false, true, false)
+		forget := &message.FetchRequest{ForgottenTopicsData: []message.FetchForgottenTopic{{TopicID: logs.ID, Partitions: []int32{0}}}}
+		if limited.fetch(forget).ThrottleTimeMs <= 1 {
+			t.Error("a throttled session that keeps only an idle partition is no longer throttled")
+		}
 
 		// The withheld records follow when the debt is paid, without another append.
 		wantList(t, "errors", codesOf(<-both.poll(1)), kafka.NoError)

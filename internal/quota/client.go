@@ -100,6 +100,9 @@ func (c *Client) chargeOwn(k model.Kind, n int, at int64) bucket.Throttle {
 	return c.enforcer.meters[k].CountUnlimited(n)
 }
 
+// SetUnread describes the fetch that calls Take and FetchTopic next; see bucket.Slot.Unread.
+func (c *Client) SetUnread(n int) { c.slot.Unread = n }
+
 // Take reserves up to want bytes for a fetch, limited by the balances of the client's
 // quota, pool and share. Each reservation is atomic, so concurrent fetches do not each
 // get the full balance. Topic rules are separate; see FetchTopic.
@@ -115,7 +118,7 @@ func (c *Client) Take(k model.Kind, want int, now time.Time) Grant {
 		return g
 	}
 	f := c.sharedFetch()
-	granted, t := f.reserve(&f.client, limits, g.Bytes, at)
+	granted, t := f.reserve(&f.client, limits, g.Bytes, c.slot.Unread, at)
 	if t = bucket.Larger(t, g.Throttle); t.Muted() {
 		g.Settle(0, now)
 		return Grant{Throttle: t, client: c, kind: k}

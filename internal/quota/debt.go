@@ -6,7 +6,7 @@ import (
 	"kaasd/internal/quota/model"
 )
 
-// FetchInDebt reports whether Take would throttle a fetch. It reserves nothing.
+// FetchInDebt reports whether Take would throttle a fetch with a backlog. It reserves nothing.
 func (c *Client) FetchInDebt(now time.Time) bool {
 	at := c.clock.Ticks(now)
 	if b := c.bucket(model.Fetch); b != nil && b.Blocks(&c.slot, at) {

@@ -41,6 +41,7 @@
 // topic rules. These use the same buckets as quotas. A fetch of any API calls:
 //
 //	TopicThrottle  per topic, to skip those in debt
+//	SetUnread      once, to tell a quiet consumer from one with a backlog
 //	Take           once, for the quota, the pool and the share
 //	FetchTopic     per read, for the topic rules
 //	Grant.Settle   once, with the size of the response

@@ -14,7 +14,7 @@ import (
 //
 // The rate holds because the parts add up to less than it: n connections get 1/(n+1) each.
 // A connection counts for longer than its credit lasts, so pausing or reconnecting gains
-// nothing. Fetches take turns instead; see package bucket.
+// nothing. Fetches have slots and a rule for quiet ones instead; see package bucket.
 const (
 	// equalPartCredit is how much of its part a connection may use at once.
 	equalPartCredit = bucket.Second

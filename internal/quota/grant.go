@@ -41,9 +41,12 @@ func (g Grant) Settle(used int, now time.Time) bucket.Throttle {
 	return bucket.Larger(shared, own)
 }
 
-// ReleaseSlots follows Settle if topic rules throttle the connection. It frees the turns in the
+// ReleaseSlots follows Settle. If topic rules throttle the connection, it frees the turns in the
 // other limits that the connection will miss.
 func (g Grant) ReleaseSlots(byRule bucket.Throttle) {
+	if !byRule.Muted() {
+		return
+	}
 	c := g.client
 	if b := c.bucket(g.kind); b != nil {
 		b.ReleaseSlot(&c.slot, byRule)

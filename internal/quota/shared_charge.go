@@ -25,7 +25,8 @@ func (c *Client) HasFetchTopicLimits() bool {
 	return c.record.State.binding.Load().topics[model.Fetch] != nil
 }
 
-// TopicThrottle returns how long a fetch must leave out a topic. It reserves nothing.
+// TopicThrottle returns how long a fetch must leave out a topic. It reserves nothing, and
+// lets a new or quiet connection go on to FetchTopic.
 // The caller mutes the connection only if all topics of the fetch must wait.
 func (c *Client) TopicThrottle(topic string, now time.Time) (longest bucket.Throttle) {
 	for _, l := range c.topicLimits(model.Fetch, topic) {
@@ -61,7 +62,7 @@ func (c *Client) FetchTopic(topic string, want int, now time.Time, read func(lim
 		return true
 	}
 	f, at := c.sharedFetch(), c.clock.Ticks(now)
-	limit, t := f.reserve(&f.topics, limits, want, at)
+	limit, t := f.reserve(&f.topics, limits, want, c.slot.Unread, at)
 	used := 0
 	if !t.Muted() {
 		used = read(limit)
@@ -138,11 +139,12 @@ type reservations []reservation
 
 // reserve takes up to want bytes from each limit. It returns the smallest grant and
 // the longest throttle. The caller must settle into, even if it is throttled.
-func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want int, now int64) (granted int, longest bucket.Throttle) {
+func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want, unread int, now int64) (granted int, longest bucket.Throttle) {
 	for _, l := range limits {
 		r := reservation{limit: l}
 		if l.isEnforced() {
 			r.slot = f.slot(l)
+			r.slot.Unread = unread
 			var t bucket.Throttle
 			r.claim, t = l.bucket.Take(r.slot, want, now)
 			l.reserve(int64(r.claim.Reserved))

@@ -246,6 +246,7 @@ func differs(a, b float64) bool { return math.Abs(a-b) > rateTolerance*b }
 // per round, and consumers at the end of the schedule would never reach its front.
 func (b *Bucket) adjustLimit(old, lim *rateLimit) {
 	lim.id = old.id
+	lim.quiet.Store(old.quiet.Load())
 	b.limit.Store(lim)
 	old.next.Store(lim)
 }

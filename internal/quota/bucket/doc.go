@@ -31,7 +31,8 @@
 // Consumers therefore return one at a time and find credit. An unused slot becomes
 // credit for the following ones. The announced throttle is the wait for the slot,
 // in steps of at most 5 s, and never less than the debt. See Slot.Firm for a
-// connection under several limits.
+// connection under several limits. A consumer that uses little takes no slot; see
+// fetch_quiet.go.
 //
 //	credit   ...debt|   slot of A   |   slot of B   |   slot of A   |
 //	fetch                     A               B               A

@@ -1,6 +1,6 @@
 package bucket
 
-// Blocks reports whether take would return a throttle. Unlike peek, it leaves the
+// Blocks reports whether Take would throttle a fetch that is not quiet. Unlike Peek, it leaves the
 // connection's slot unchanged.
 func (b *Bucket) Blocks(slot *Slot, now int64) bool {
 	lim := b.limit.Load()
@@ -21,6 +21,8 @@ type Claim struct {
 	Reserved int
 
 	opensSlot bool // the slot was unused
+	quiet     bool
+	saved     int64 // see savedCredit
 }
 
 // Held reports whether the claim must be settled.
@@ -28,6 +30,9 @@ func (g Claim) Held() bool { return g.bucket != nil }
 
 // Take grants at most want bytes out of the balance, or returns a throttle.
 func (b *Bucket) Take(slot *Slot, want int, now int64) (Claim, Throttle) {
+	if g, ok := b.takeQuiet(slot, want, now); ok {
+		return g, Throttle{}
+	}
 	for {
 		lim := b.limit.Load()
 		if lim.isUnlimited() {
@@ -41,7 +46,8 @@ func (b *Bucket) Take(slot *Slot, want int, now int64) (Claim, Throttle) {
 			return Claim{}, b.reschedule(slot, lim, zero, now)
 		}
 		g := b.grant(slot, lim, want, -debt, now)
-		if b.zeroAt.CompareAndSwap(zeroAt, zero+lim.cost(g.Reserved)) {
+		g.saved = b.savedCredit(slot, lim, now)
+		if b.zeroAt.CompareAndSwap(zeroAt, lim.clampToBurst(zeroAt, now-g.saved)+lim.cost(g.Reserved)) {
 			b.schedule.excess.Add(int64(g.Reserved - g.Granted))
 			g.opensSlot = slot.unused
 			slot.unused = false
@@ -49,6 +55,20 @@ func (b *Bucket) Take(slot *Slot, want int, now int64) (Claim, Throttle) {
 			return g, Throttle{}
 		}
 	}
+}
+
+// savedCredit returns the ticks of credit that the bucket keeps beyond its burst. A slot that goes
+// unused can fill the bucket while other consumers are muted until theirs. They could have used
+// that credit, so up to one batch of it is kept for them.
+func (b *Bucket) savedCredit(slot *Slot, lim *rateLimit, now int64) int64 {
+	switch {
+	case b.schedule.hasWaiters(b.MutedCount(), now):
+		return b.schedule.batchCost(lim)
+	case slot.started(lim, now):
+		overflow := slot.start - lim.burst - b.zeroAt.Load()
+		return min(max(overflow, 0), b.schedule.batchCost(lim))
+	}
+	return 0
 }
 
 // fetchDebt returns the debt in ticks that a connection's fetch faces, and reports
@@ -60,16 +80,22 @@ func (b *Bucket) fetchDebt(slot *Slot, lim *rateLimit, zero, now int64) (debt in
 		// A consumer that fetches back to back always holds a reservation. Ignore
 		// those, so that it cannot starve a fetch whose slot has started.
 		debt -= lim.cost(int(b.schedule.excess.Load()))
-		// A part of a cluster budget may have shrunk since the slot was assigned.
-		if slot.Firm || b.meter.brokers.Load() > 1 {
+		// Since the slot was assigned, quiet fetches may have added debt, and a part of a
+		// cluster budget may have shrunk.
+		overtaken := slot.quietSeen != lim.quiet.Load()
+		if slot.Firm || slot.short || overtaken || b.meter.brokers.Load() > 1 {
 			return debt, false
 		}
 	}
 	return debt, debt >= Millisecond || slot.early(lim, now) && -debt < lim.burst
 }
 
-// Peek returns the throttle that take would return, and reserves nothing.
+// Peek returns the throttle that Take would return, and reserves nothing. It assumes that a
+// connection is quiet until Take has found otherwise.
 func (b *Bucket) Peek(slot *Slot, now int64) Throttle {
+	if !slot.busy {
+		return Throttle{}
+	}
 	lim := b.limit.Load()
 	zero := lim.clampToBurst(b.zeroAt.Load(), now)
 	if _, blocked := b.fetchDebt(slot, lim, zero, now); !blocked || lim.isUnlimited() {
@@ -101,13 +127,20 @@ func (g Claim) Settle(slot *Slot, used int, now int64) Throttle {
 		b.touch(now)
 		return Throttle{}
 	}
-	zero := b.add(lim, lim.cost(used)-lim.cost(g.Reserved), now)
+	zero := b.add(lim, lim.cost(used)-lim.cost(g.Reserved), now-g.saved)
+	quiet := g.quiet && b.settleQuiet(slot, lim, lim.cost(used), now)
 	if used == 0 {
-		slot.unused = g.opensSlot // another limit may have stopped the fetch
+		slot.unused = slot.unused || g.opensSlot // another limit may have stopped the fetch
 		return Throttle{}
 	}
 	b.count(1, 0)
-	b.schedule.observe(used, g.Granted)
+	slot.recent = slot.recent.plus(lim.cost(used), now)
+	if quiet {
+		return Throttle{}
+	}
+	if !b.schedule.needsShortSlot(slot, lim) {
+		b.schedule.observe(used, g.Granted)
+	}
 	slot.used += lim.cost(used)
 	if zero-now >= Millisecond || b.mustYield(slot, lim, zero, now) {
 		return b.reschedule(slot, lim, zero, now)

@@ -37,12 +37,20 @@ type Slot struct {
 	// misses its slot in one while it waits for another, and might never find all out of debt.
 	// The rate holds because each slot starts after the debt that exists when it is assigned.
 	Firm bool
+	// Unread is the size in bytes of the response that takes the consumer to the end of its
+	// partitions, or 0 if it has a backlog beyond that response. Set it before Take.
+	Unread int
+
+	recent recentCost // of all responses
+	busy   bool       // the last Take was not quiet
 
 	limitID    uint64 // the slot is void under any other limit
 	start, end int64  // ticks
 	unused     bool   // nothing has been taken in this slot yet
 	length     int64  // ticks
 	used       int64  // ticks: cost of the responses in this slot
+	short      bool   // see needsShortSlot; such a slot is firm, because any debt would outlast it
+	quietSeen  int64  // the limit's quietUsage when the slot was assigned
 
 	hasFetched bool
 	firstFetch int64 // ticks
@@ -92,6 +100,11 @@ func (s *fetchSchedule) batchCost(lim *rateLimit) int64 {
 	return max(lim.cost(int(s.batchSize.Load())), minBatchCost)
 }
 
+// needsShortSlot reports whether a consumer has too little to read for a slot of one batch.
+func (s *fetchSchedule) needsShortSlot(slot *Slot, lim *rateLimit) bool {
+	return slot.Unread > 0 && 2*lim.cost(slot.Unread) < s.batchCost(lim)
+}
+
 // observe updates batchSize. The estimate rises at once, so that no slot is too short
 // for a batch, and decays slowly. A small excess over the grant is just the response
 // header.
@@ -138,11 +151,17 @@ func (slot *Slot) share(lim *rateLimit, waiting, now int64) int64 {
 func (s *fetchSchedule) assign(slot *Slot, lim *rateLimit, zero, waiting int64) {
 	length := max(s.batchCost(lim), min(longSlot, max(shortSlot, targetRound/(waiting+1))))
 	length = max(length-slot.drift(lim, zero, waiting), length/2)
+	maxAhead := 2 * length * (waiting + 1)
+	slot.quietSeen = lim.quiet.Load()
+	slot.short = s.needsShortSlot(slot, lim)
+	if slot.short {
+		length = max(lim.cost(slot.Unread), shortSlot)
+	}
 	for {
 		tail := s.tail.Load()
 		start := zero
 		if ahead := tail - zero; ahead > 0 && ahead <= MaxDebt {
-			start += min(ahead, 2*length*(waiting+1))
+			start += min(ahead, maxAhead)
 		}
 		if s.tail.CompareAndSwap(tail, start+length) {
 			slot.limitID, slot.start, slot.end, slot.unused = lim.id, start, start+length, true
