@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/namespace"
@@ -36,6 +37,8 @@ type call struct {
 	reply server.Response
 	// throttle is reported in the response and mutes the connection.
 	throttle bucket.Throttle
+	// mustRepeat means that a limit or a download has kept the request from doing its work.
+	mustRepeat bool
 	// If granted is set, grant is the fetch quota reserved at fetchTime. It is settled
 	// when the size of the response is known.
 	grant     quota.Grant
@@ -122,8 +125,18 @@ func (c *call) finish(m codec.Message) error {
 	return nil
 }
 
+// announcesThrottle reports whether the response carries c.throttle. rskafka drops a response with a
+// throttle time and repeats the request, which would store one batch without end. If its request has
+// done its work, it is therefore only muted.
+func (c *call) announcesThrottle() bool {
+	if !c.throttle.Muted() {
+		return false
+	}
+	return c.mustRepeat || c.activity.SoftwareName != "rskafka"
+}
+
 func (c *call) encode(m codec.Message) error {
-	if t, ok := m.(throttled); ok && c.throttle.Muted() {
+	if t, ok := m.(throttled); ok && c.announcesThrottle() {
 		t.SetThrottle(c.throttle.Millis())
 	}
 	v, encode := c.header.Version, codec.EncodeResponseChunked
@@ -151,6 +164,22 @@ func (c *call) encode(m codec.Message) error {
 // needs no memory reservation.
 const smallFetchHead = 16 << 10
 
+// takeGrant reserves fetch quota for a response of size bytes, or throttles the call and returns
+// false. atEnd means that the response leaves the consumer no backlog.
+func (c *call) takeGrant(size int, atEnd bool) bool {
+	unread := 0
+	if atEnd {
+		unread = size
+	}
+	c.quotas().SetUnread(unread)
+	c.grant = c.quotas().Take(model.Fetch, size, c.fetchTime)
+	c.granted = !c.grant.Throttle.Muted()
+	if !c.granted {
+		c.throttle = c.grant.Throttle
+	}
+	return c.granted
+}
+
 // settleGrant charges the actual size of a Fetch response. The throttle depends on that
 // size, so it is written into the frame after encoding.
 func (c *call) settleGrant(f *codec.Frame) {
@@ -160,10 +189,8 @@ func (c *call) settleGrant(f *codec.Frame) {
 	c.granted = false
 	byRule := c.throttle
 	c.throttle = bucket.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), byRule)
-	if byRule.Muted() {
-		c.grant.ReleaseSlots(byRule)
-	}
-	if c.throttle.Muted() {
+	c.grant.ReleaseSlots(byRule)
+	if c.announcesThrottle() {
 		binary.BigEndian.PutUint32(f.Head()[c.throttleOffset():], uint32(c.throttle.Millis()))
 	}
 }

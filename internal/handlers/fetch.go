@@ -8,7 +8,6 @@ import (
 	"kaasd/internal/handlers/fetchsession"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
-	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
 
@@ -19,6 +18,7 @@ import (
 //   - The response is limited to the client's quota balance, and is empty if the client
 //     is in debt. The first batch is always sent whole, so a batch larger than the quota
 //     cannot block a consumer.
+//   - A consumer that uses little and has no backlog is served even in debt.
 //   - If a rate limit or fetch.max.bytes cuts responses, the partitions take turns.
 //   - The replica ID is ignored, and every fetch is charged as a consumer's.
 //   - A session is evicted only after two idle minutes, never for a larger one.
@@ -44,6 +44,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	} else if err := f.closeSession(session); err != nil {
 		return nil, err
 	}
+	needsPartition := needsItsPartition(req, c.header.Version) // await drops the request's topics
 	if err := f.await(req); err != nil {
 		f.release()
 		return nil, err
@@ -53,10 +54,13 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 		return nil, err
 	}
 	if !f.reserveQuota() {
-		return f.empty(), nil
+		return f.withoutTopics(), nil
 	}
 	f.chargeTopics()
 	f.endTurns()
+	if !needsPartition && f.showsFalseGap() {
+		return f.withoutTopics(), nil
+	}
 	resp := f.response()
 	if resolved && req.SessionEpoch == fetchsession.InitialEpoch {
 		resp.SessionID = h.fetchSessions.Create(c.owner(), c.names.Key(), f.results(), f.byID, c.fetchTime)
@@ -124,14 +128,15 @@ type fetchCall struct {
 // fetchPartition is the state of one partition of a fetch.
 type fetchPartition struct {
 	fetchsession.Position
-	name    string   // of the topic, also if it is requested by ID
-	skipped bool     // its topic is in debt, so only offsets are read
-	short   bool     // the size of the response has kept records out of the last read
-	log     readable // nil if the lookup failed
-	err     error    // from the lookup or the last read
-	records storage.Records
-	aborted []storage.AbortedTxn // those that overlap records
-	offsets logOffsets
+	name     string   // of the topic, also if it is requested by ID
+	skipped  bool     // its topic is in debt, so only offsets are read
+	short    bool     // the size of the response has kept records out of the last read
+	withheld bool     // the last read returned none of the records that follow Offset
+	log      readable // nil if the lookup failed
+	err      error    // from the lookup or the last read
+	records  storage.Records
+	aborted  []storage.AbortedTxn // those that overlap records
+	offsets  logOffsets
 }
 
 // logOffsets are the offsets of a log at its last read.
@@ -246,6 +251,8 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	}
 	fp.offsets = logOffsets{s.Offsets.Start, s.Offsets.LastStable, s.Offsets.HighWatermark}
 	fp.short = left < int(fp.MaxBytes) && max(fp.Offset, s.Next) < f.end(fp)
+	mayWithhold := !r.AtLeast1 || r.Miss == storage.MissSkip || s.Loading != nil // otherwise the log has a gap
+	fp.withheld = mayWithhold && s.Records == nil && fp.Offset < f.end(fp)
 	if s.Loading != nil {
 		f.loading = append(f.loading, s.Loading)
 	}
@@ -277,14 +284,11 @@ const (
 // client is in debt, it drops the records and returns false.
 func (f *fetchCall) reserveQuota() bool {
 	overhead := responseOverhead + len(f.partitions)*partitionOverhead
-	grant := f.c.quotas().Take(model.Fetch, f.found+overhead, f.c.fetchTime)
-	if grant.Throttle.Muted() {
+	if !f.c.takeGrant(f.found+overhead, !f.hasBacklog()) {
 		f.release()
-		f.c.throttle = grant.Throttle
 		return false
 	}
-	f.c.grant, f.c.granted = grant, true
-	limit := max(0, grant.Bytes-overhead)
+	limit := max(0, f.c.grant.Bytes-overhead)
 	f.cut = limit < f.found || f.capped && f.anyShort()
 	// Topic rules cut later, and can only choose among the partitions that were read.
 	ruleMayCut := f.c.turns.wasCut && f.c.quotas().HasFetchTopicLimits() && f.anyShort()
@@ -292,6 +296,16 @@ func (f *fetchCall) reserveQuota() bool {
 		f.readByTurn(min(limit, f.maxBytes))
 	}
 	return true
+}
+
+// hasBacklog reports whether the last read has left records behind, other than those of skipped topics.
+func (f *fetchCall) hasBacklog() bool {
+	for i := range f.partitions {
+		if fp := &f.partitions[i]; fp.withheld && !fp.skipped {
+			return true
+		}
+	}
+	return f.more
 }
 
 func (f *fetchCall) anyShort() bool {

@@ -10,8 +10,9 @@ import (
 )
 
 // await reads until min_bytes are available, a read reaches a limit or fails, or
-// max_wait_ms has passed. While it waits, the fetch holds no records and no quota, and
-// its request memory can be reclaimed. It returns an error if the client disconnects.
+// max_wait_ms has passed. A fetch without records waits for its downloads even if min_bytes is 0.
+// While it waits, the fetch holds no records and no quota, and its request memory can be
+// reclaimed. It returns an error if the client disconnects.
 func (f *fetchCall) await(req *message.FetchRequest) error {
 	f.c.fetchTime = f.c.now
 	minBytes := min(max(int(req.MinBytes), 0), f.maxBytes)
@@ -20,8 +21,12 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		throttle, allSkipped := f.skipTopicsInDebt()
 		f.miss = f.c.onMiss()
 		f.read(f.maxBytes)
-		if allSkipped || f.miss == storage.MissSkip {
+		backlogInDebt := f.miss == storage.MissSkip && f.hasBacklog()
+		if allSkipped || backlogInDebt {
 			return nil // the client is throttled
+		}
+		if len(f.loading) > 0 {
+			minBytes = max(minBytes, 1)
 		}
 		noPartitions := len(f.partitions) == 0 && !f.session.Incremental()
 		if f.found >= minBytes || f.more || f.failed || f.interrupted || noPartitions || !f.c.fetchTime.Before(deadline) {

@@ -16,6 +16,7 @@ func (c *call) chargeMutation(topic string, partitions int32) error {
 	throttle, ok := c.chargeTopicOnce(topic, partitions, c.header.Version >= strictMutation[c.header.Key])
 	c.throttle = bucket.Larger(throttle, c.throttle)
 	if !ok {
+		c.mustRepeat = true
 		return errMutationRate
 	}
 	return nil

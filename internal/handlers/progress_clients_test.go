@@ -51,6 +51,7 @@ func (r *fixture) fetcher(p *peer, style string, logs []progressLog) func() (del
 		}
 		reply := p.send(kafka.KeyFetch, 13, req)
 		resp := reply.message.(*message.FetchResponse)
+		r.checkNoFalseGap(req, resp, 0)
 		session = resp.SessionID
 		got := deliveredIn(resp)
 		if style != "alternating" || len(got) > 0 { // a reader polls until it has records
@@ -60,6 +61,23 @@ func (r *fixture) fetcher(p *peer, style string, logs []progressLog) func() (del
 			return nil, 0
 		}
 		return got, reply.size
+	}
+}
+
+// checkNoFalseGap checks that a response without records shows no partition that has some at offset.
+func (r *fixture) checkNoFalseGap(req *message.FetchRequest, resp *message.FetchResponse, offset int64) {
+	if len(deliveredIn(resp)) > 0 || r.t.Failed() {
+		return
+	}
+	if len(resp.Responses) == 0 && req.SessionID == 0 && resp.ThrottleTimeMs == 0 {
+		r.t.Error("a full response has neither topics nor a throttle time")
+	}
+	for _, t := range resp.Responses {
+		for _, p := range t.Partitions {
+			if p.HighWatermark > offset {
+				r.t.Errorf("a response without records shows the end %d to a fetch at %d", p.HighWatermark, offset)
+			}
+		}
 	}
 }
 
@@ -113,7 +131,7 @@ func (r *fixture) shareFetcher(p *peer, logs []progressLog) func() (delivered, i
 				}
 			}
 		}
-		if len(got) == 0 {
+		if len(got) == 0 && reply.Mute != nil {
 			return nil, 0
 		}
 		return got, reply.size

@@ -45,6 +45,8 @@ type requestLimits struct{ quota, pool float64 }
 //
 //   - A consumer gets records at least once per turn, which is three rounds and 5 s.
 //   - Each of its n partitions does so once in n turns.
+//   - A quiet consumer never waits, however many there are. Greedy ones may double a round.
+//   - A response without records shows no partition that has some.
 //   - A lag monitor never waits, and other lookups and producers only for their own kind.
 //   - Fetches, lookups and writes each stay within 1% of the rate. So does request time.
 //     See leastFetched for the exception.
@@ -76,6 +78,16 @@ func TestProgressUnderALimit(t *testing.T) {
 	for seed := range soak.Runs(2, 360) {
 		run("both", seed, kinds[int(seed)%len(kinds)], requestKinds[int(seed)%len(requestKinds)])
 	}
+	liveKinds := []liveConsumers{{quiet: 20}, {quiet: 4, greedy: 30}, {quiet: 4}, {quiet: 40}}
+	for seed := range soak.Runs(4, 108) {
+		t.Run(fmt.Sprint("live ", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newProgressRun(t, seed, kinds[int(seed)%len(kinds)], requestLimits{})
+				r.live = liveKinds[int(seed)%len(liveKinds)]
+				r.run()
+			})
+		})
+	}
 	if soak.On {
 		// These lose credit with the default burst; see leastFetched.
 		const burst = 10 * time.Second
@@ -91,6 +103,7 @@ type progressRun struct {
 	random     *rand.Rand // only for the setup
 	limits     progressLimits
 	requests   requestLimits
+	live       liveConsumers
 	largest    int // batch size
 	logs       []progressLog
 	start      time.Time
@@ -213,10 +226,15 @@ func (r *progressRun) run() {
 	if r.limits.oneTopic > 0 {
 		round = time.Duration(float64(round) / r.limits.oneTopic)
 	}
-	r.t.Logf("%d consumers, a round of %v", consumers, round)
-	for i := range consumers {
-		r.startConsumer(i, 3*round+5*time.Second+r.requestWait())
+	if r.live.greedy > 0 {
+		round *= 2
 	}
+	r.t.Logf("%d consumers, a round of %v, and %+v", consumers, round, r.live)
+	turn := 3*round + 5*time.Second + r.requestWait()
+	for i := range consumers {
+		r.startConsumer(i, turn)
+	}
+	r.startLiveConsumers(turn)
 	r.startProducers()
 	r.startLookups()
 	if r.limitsRequests() {
@@ -245,7 +263,7 @@ func (r *progressRun) run() {
 
 // leastFetched returns the part of the rate that fetches must reach. A consumer that a second limit
 // delays leaves its slot unused, while the others are muted until theirs. The token bucket saves
-// that credit only up to its burst, so some is lost if the burst holds less than two batches.
+// that credit only up to its burst and one batch, so some is lost if the burst holds less than two.
 func (r *progressRun) leastFetched(consumers int) float64 {
 	burst := max(r.limits.burst, policy.DefaultBurst)
 	if r.kafkaModel && r.limits.quota == 1 && r.limits.pool != 1 {
@@ -274,6 +292,8 @@ func (r *progressRun) span() time.Duration {
 		return 2 * time.Minute
 	case r.limits.oneTopic > 0:
 		return max(20*time.Minute, time.Duration(float64(r.timeFor(800))/r.limits.oneTopic))
+	case r.live.quiet > 0 && !soak.On:
+		return r.timeFor(800)
 	}
 	return 20 * time.Minute
 }

@@ -33,6 +33,7 @@ type fakeRemote struct {
 	fullUntil time.Time     // end of the backpressure
 	cold      bool          // reads need a download, which takes a second
 	download  chan struct{} // nil until it starts
+	gap       bool          // reads find no records, as if compaction had removed them
 
 	offsetsDelay time.Duration
 }
@@ -108,6 +109,9 @@ func (l fakeRemoteLog) Read(ctx context.Context, r storage.Read) (storage.Slice,
 	case <-f.download:
 		f.cold = false
 	default:
+	}
+	if f.gap {
+		return storage.Slice{Offsets: l.Offsets()}, nil
 	}
 	if !f.cold {
 		return l.Log.Read(ctx, r)
@@ -236,19 +240,6 @@ func TestDeleteRecordsTimesOut(t *testing.T) {
 		}}, &resp)
 		if got := resp.Topics[0].Partitions[0]; got.ErrorCode != kafka.RequestTimedOut || got.LowWatermark != -1 {
 			t.Errorf("got %+v, want REQUEST_TIMED_OUT", got)
-		}
-	})
-}
-
-func TestFetchWakesAfterDownload(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		p, req, start := r.connect(plainListener), fetchFrom("t", kafka.TopicID{}, 0, 0), time.Now()
-		p.produce(12, "t", kafka.TopicID{}, batch("a"))
-		f.cold, req.MaxWaitMs = true, 700
-		for records, elapsed := range []time.Duration{700 * time.Millisecond, time.Second} {
-			if got := values(t, p.fetchOne(12, req).Records.Bytes); len(got) != records || time.Since(start) != elapsed {
-				t.Errorf("got %q after %v, want %d records after %v", got, time.Since(start), records, elapsed)
-			}
 		}
 	})
 }

@@ -80,6 +80,7 @@ type shareFetchCall struct {
 
 	miss    storage.Miss      // what to do about records that are only in the object store
 	loading []<-chan struct{} // downloads that the last scan is missing
+	missed  bool              // the last scan has left out such records, and started no download
 }
 
 // sharePartition is the state of one partition of a ShareFetch.

@@ -6,7 +6,6 @@ import (
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
-	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
 
@@ -90,6 +89,7 @@ func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
 func (f *shareFetchCall) scan() (found int, more bool) {
 	records := int64(f.req.MaxRecords)
 	f.miss, f.loading = f.c.onMiss(), nil
+	f.missed = false
 	for i := range f.partitions {
 		p := &f.partitions[i]
 		if p.readable() {
@@ -127,6 +127,7 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 		f.loading = append(f.loading, slice.Loading)
 		return nil
 	case slice.Records == nil && read.Miss == storage.MissSkip:
+		f.missed = f.missed || p.Offset < share.ReadableEnd(slice.Offsets, read.Committed)
 		return nil // the records may exist, so the scan must not pass them
 	}
 	p.records = slice.Records
@@ -139,17 +140,14 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 
 // acquire reserves quota for found bytes and then locks the records that it covers. It
 // reports whether the fetch has records or is throttled.
-func (f *shareFetchCall) acquire(found int) (done bool, err error) {
+func (f *shareFetchCall) acquire(found int, atEnd bool) (done bool, err error) {
 	c, overhead := f.c, responseOverhead+len(f.acks)*partitionOverhead
-	grant := c.quotas().Take(model.Fetch, found+overhead, c.fetchTime)
-	if grant.Throttle.Muted() {
-		c.throttle = grant.Throttle
+	if !c.takeGrant(found+overhead, atEnd) {
 		return true, nil
 	}
-	c.grant, c.granted = grant, true
-	f.cut = grant.Bytes < found+overhead
+	f.cut = c.grant.Bytes < found+overhead
 	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == acquireRecords,
-		RangeSize: int64(f.req.BatchSize), Bytes: min(grant.Bytes-overhead, f.maxBytes()), AtLeast1: true}
+		RangeSize: int64(f.req.BatchSize), Bytes: min(c.grant.Bytes-overhead, f.maxBytes()), AtLeast1: true}
 	for i := range f.partitions {
 		p := &f.partitions[i]
 		f.cut = f.cut || p.skipped

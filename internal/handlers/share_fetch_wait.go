@@ -24,12 +24,13 @@ func (f *shareFetchCall) await() error {
 			return nil
 		}
 		found, more := f.scan()
-		if found < minBytes && !more && f.miss != storage.MissSkip && !f.expired() {
+		if found < minBytes && !more && !f.missed && !f.expired() {
 			f.park(minBytes-found, topicThrottle)
 			f.dropRevoked()
 			continue
 		}
-		if done, err := f.acquire(found); done || err != nil || f.miss == storage.MissSkip || f.expired() {
+		atEnd := !more && !f.missed && len(f.loading) == 0
+		if done, err := f.acquire(found, atEnd); done || err != nil || f.missed || f.expired() {
 			return err
 		}
 		// Another fetch was faster, or the batches had nothing to deliver.

@@ -65,3 +65,36 @@ func TestClusterOverlapsTheStoreCallsOfARequest(t *testing.T) {
 		expectEqual(t, "offset by timestamp", found["t"][index].Offset, int64(index)+1)
 	}
 }
+
+// brod fetches with min_bytes=0, and skips an offset if a partition comes back without its records.
+func TestClusterShowsNoFalseGapAfterARestart(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1)
+	p := dial(t, c.Broker(1).Plain)
+	p.createOn(t, "t", 1)
+	p.mustProduce("t", batch(100))
+	c.Stop(1)
+	p = dial(t, c.Start(1).Plain)
+	eventually(t, "the log is open", func() bool { return p.fetchOne(10, fetchRequest("t", 1)).ErrorCode == kafka.NoError })
+	held, release := context.WithCancel(t.Context())
+	defer release()
+	c.Links(1).Bucket.SetHook(func(call objecttest.Call) fault.Fault {
+		if call.Method == objecttest.Get {
+			<-held.Done()
+		}
+		return fault.Fault{}
+	})
+	req := fetchRequest("t", 0)
+	req.MinBytes = 0
+	for _, req.MaxWaitMs = range []int32{0, 20} {
+		got := call[message.FetchResponse](p, 10, req)
+		expectEqual(t, "topics during the download", len(got.Responses), 0)
+		expectEqual(t, "throttle time", got.ThrottleTimeMs, 1)
+	}
+	time.AfterFunc(20*time.Millisecond, release)
+	req.MaxWaitMs = 60_000
+	got := call[message.FetchResponse](p, 10, req)
+	if len(got.Responses) != 1 || len(batches(t, got.Responses[0].Partitions[0].Records.Bytes)) != 1 {
+		t.Errorf("got %+v, want the batch", got)
+	}
+}

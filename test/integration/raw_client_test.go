@@ -23,7 +23,7 @@ import (
 const waitTimeout = 30 * time.Second
 
 // eventually polls condition until it is true, and fails the test after waitTimeout.
-func eventually(t *testing.T, what string, condition func() bool) {
+func eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(waitTimeout)
 	for delay := 2 * ms; !condition(); delay = min(2*delay, 100*ms) {

@@ -116,5 +116,10 @@ func updateCRC(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
 // fetchOne sends a Fetch request and returns the result of its first partition.
 func (p *rawClient) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
 	p.t.Helper()
-	return call[message.FetchResponse](p, version, req).Responses[0].Partitions[0]
+	var resp *message.FetchResponse
+	eventually(p.t, "the download ends", func() bool {
+		resp = call[message.FetchResponse](p, version, req)
+		return len(resp.Responses) > 0 || resp.ThrottleTimeMs != 1
+	})
+	return resp.Responses[0].Partitions[0]
 }

@@ -78,7 +78,7 @@ func (c *Cluster) Fetch(ctx context.Context, p *Partition, offset int64, uncommi
 		switch {
 		case err == nil && f.next > offset:
 			return f.next, nil
-		case err == nil && f.throttle > 0:
+		case err == nil && f.throttle > time.Millisecond: // 1 ms may stand for a download that never ends
 			deadline = time.Now().Add(f.throttle + stallTimeout)
 			onlyEmpty = true
 		case errors.Is(err, kerr.OffsetOutOfRange):

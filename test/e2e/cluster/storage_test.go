@@ -41,7 +41,11 @@ var earlyCheckpoints = map[string]*string{"segment.ms": new("1000")}
 func (s *scenario) wantRecord(topic string, offset int64, value string) {
 	s.t.Helper()
 	s.atLeader(topic, 0, func(p probe) error {
-		if fetched, err := p.fetch(offset); !bytes.Contains(fetched.RecordBatches, []byte(value)) {
+		fetched, err := p.fetch(offset)
+		if err == nil && len(fetched.RecordBatches) == 0 && offset < fetched.HighWatermark {
+			s.t.Errorf("fetch offset %d of %s: got the end %d but no records, as for a gap", offset, topic, fetched.HighWatermark)
+		}
+		if !bytes.Contains(fetched.RecordBatches, []byte(value)) {
 			return fmt.Errorf("fetch offset %d of %s: got %q and error %v, want %q", offset, topic, fetched.RecordBatches, err, value)
 		}
 		return nil

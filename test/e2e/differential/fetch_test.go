@@ -68,6 +68,9 @@ func (s *session) read(host string, p *partition, o fetchOptions) (result fetche
 			resp, err := s.client.do(host, p.leader(), fetchRequest(p, o))
 			s.check(err)
 			fetch := resp.(*kmsg.FetchResponse)
+			if len(fetch.Topics) == 0 && fetch.ThrottleMillis == 1 {
+				return false // a cluster has to download the records first
+			}
 			if result.first == nil || errorCode(fetch) != 0 {
 				result.first = fetch
 			}
@@ -85,7 +88,7 @@ func (s *session) read(host string, p *partition, o fetchOptions) (result fetche
 				end = data.LastStableOffset
 			}
 			if next >= end || next == o.offset {
-				return next >= end // a cluster may have to download the records first
+				return next >= end
 			}
 			o.offset = next
 		}

@@ -1,0 +1,103 @@
+package handlers
+
+import (
+	"testing"
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/storage/storagetest"
+)
+
+// brodFetch returns the default request of brod, which sends version 10.
+func brodFetch(topic string) *message.FetchRequest {
+	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
+	req.MinBytes = 0
+	req.MaxWaitMs = 10_000
+	return req
+}
+
+// fetchOutcome is what a client can tell from a response.
+type fetchOutcome struct {
+	topics     int
+	hasRecords bool
+	throttleMs int32
+	muted      bool
+	took       time.Duration
+}
+
+func (p *peer) expectFetch(what string, version int16, req *message.FetchRequest, want fetchOutcome) {
+	p.t.Helper()
+	start := time.Now()
+	reply := p.send(kafka.KeyFetch, version, req)
+	resp := reply.message.(*message.FetchResponse)
+	got := fetchOutcome{len(resp.Responses), len(deliveredIn(resp)) > 0, resp.ThrottleTimeMs, reply.Mute != nil, time.Since(start)}
+	if got != want {
+		p.t.Errorf("%s: got %+v, want %+v", what, got, want)
+	}
+	if reply.Mute != nil {
+		reply.Mute.Done()
+	}
+}
+
+func TestFetchWaitsForItsDownloadWhateverMinBytes(t *testing.T) {
+	for minBytes := range int32(2) {
+		withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
+			p, req := r.connect(plainListener), brodFetch("t")
+			p.expectFetch("empty log", 10, req, fetchOutcome{topics: 1})
+			p.produce(12, "t", kafka.TopicID{}, batch("a"))
+			f.cold = true
+			req.MinBytes, req.MaxWaitMs = minBytes, 700
+			p.expectFetch("first", 10, req, fetchOutcome{throttleMs: 1, took: 700 * time.Millisecond})
+			p.expectFetch("second", 10, req, fetchOutcome{topics: 1, hasRecords: true, took: 300 * time.Millisecond})
+		})
+	}
+}
+
+func TestFetchShowsATrueGap(t *testing.T) {
+	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
+		p := r.connect(plainListener)
+		p.produce(12, "t", kafka.TopicID{}, batch("a"))
+		f.gap = true
+		p.expectFetch("gap", 10, brodFetch("t"), fetchOutcome{topics: 1})
+	})
+}
+
+func TestTopicRuleShowsNoFalseGap(t *testing.T) {
+	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, _ *fakeRemote) {
+		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "t", Budget: policy.Budget{Fetch: 1000}}}})
+		r.topic("idle", 1)
+		r.topic("full", 1)
+		p, records := r.connect(plainListener), sized(20_000)
+		p.produce(12, "t", kafka.TopicID{}, records)
+		p.produce(12, "full", kafka.TopicID{}, batch("a"))
+		debt := int32(len(records) - 1000)
+		p.expectFetch("first", 10, brodFetch("t"), fetchOutcome{topics: 1, hasRecords: true, throttleMs: debt, muted: true})
+
+		beside := func(topic string) *message.FetchRequest {
+			req := brodFetch("t")
+			req.Topics = append(req.Topics, brodFetch(topic).Topics...)
+			return req
+		}
+		conn, client := brodFetch("t"), brodFetch("t")
+		conn.Topics[0].Partitions[0].LogStartOffset = 0
+		client.SessionID = -1
+		for _, c := range []struct {
+			name    string
+			version int16
+			req     *message.FetchRequest
+			want    fetchOutcome
+		}{
+			{"brod", 10, brodFetch("t"), fetchOutcome{throttleMs: debt, muted: true}},
+			{"beside an idle topic", 10, beside("idle"), fetchOutcome{throttleMs: 1}},
+			{"beside records", 10, beside("full"), fetchOutcome{topics: 2, hasRecords: true}},
+			{"beside an error", 10, beside("unknown"), fetchOutcome{topics: 2}},
+			{"kafka-go's Conn", 10, conn, fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
+			{"kafka-go's Client", 11, client, fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
+		} {
+			p.expectFetch(c.name, c.version, c.req, c.want)
+			r.connect(plainListener).expectFetch(c.name+", new connection", c.version, c.req, c.want)
+		}
+	})
+}
