@@ -57,8 +57,16 @@ type decoderWaiter call
 
 var _ record.Waiter = (*decoderWaiter)(nil)
 
-func (w *decoderWaiter) Tenant() any            { return w.session.Tenant() }
-func (w *decoderWaiter) Waited(start time.Time) { (*call)(w).addWait(start) }
+func (w *decoderWaiter) Tenant() any { return w.session.Tenant() }
+
+func (w *decoderWaiter) BeginWait(cause turns.Cause) func() {
+	start := time.Now()
+	end := w.session.BeginWait(cause)
+	return func() {
+		end()
+		(*call)(w).addWait(start)
+	}
+}
 
 // paysForTime reports whether a quota can apply to the connection's request time.
 func (s *session) paysForTime() bool {

@@ -131,6 +131,7 @@ func (c *conn) serveAll() (err error) {
 		return &connectError{err}
 	}
 	c.session.Store(&session)
+	c.turn.Observer = session
 	for {
 		err := c.serveNext(session)
 		c.oneWay = false

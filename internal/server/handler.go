@@ -69,6 +69,9 @@ type Session interface {
 	// each request, and is zero until the client is known.
 	Tenant() turns.Tenant
 
+	// Observer is told when the connection waits for a turn on the CPU.
+	turns.Observer
+
 	// End is called once, after the connection closes.
 	End()
 }

@@ -102,7 +102,9 @@ func (s *session) Name() string {
 	return s.handler.name()
 }
 func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
-func (s *session) End()                 { s.handler.ended.Add(1) }
+
+func (s *session) BeginWait(turns.Cause) func() { return func() {} }
+func (s *session) End()                         { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.
 func echo(_ context.Context, r *Request) (Response, error) {

@@ -16,15 +16,19 @@ import (
 )
 
 // tenantHandler serves requests that consist of their tenant's name.
-type tenantHandler struct{ handler }
+type tenantHandler struct {
+	handler
+	waits atomic.Int64 // for the CPU
+}
 
 func (h *tenantHandler) Connect(c Conn) (Session, error) {
-	return &tenantSession{session: session{handler: &h.handler, conn: c}}, nil
+	return &tenantSession{session: session{handler: &h.handler, conn: c}, waits: &h.waits}, nil
 }
 
 type tenantSession struct {
 	session
-	user string
+	user  string
+	waits *atomic.Int64
 }
 
 func (s *tenantSession) Serve(ctx context.Context, r *Request) (Response, error) {
@@ -34,6 +38,31 @@ func (s *tenantSession) Serve(ctx context.Context, r *Request) (Response, error)
 
 func (s *tenantSession) Tenant() turns.Tenant { return turns.Tenant{User: s.user, Weight: 1} }
 
+func (s *tenantSession) BeginWait(turns.Cause) func() { return func() { s.waits.Add(1) } }
+
+func TestSessionsSeeTheirWaitsUnlessTurnsAreOff(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for _, off := range []bool{false, true} {
+		const requests = 300
+		var served atomic.Int64
+		h := &tenantHandler{handler: handler{serve: func(context.Context, *Request) (Response, error) {
+			time.Sleep(turns.Slice)
+			served.Add(1)
+			return Response{Work: time.Second}, nil
+		}}}
+		o := testOptions()
+		o.NoTurns = off
+		r := start(t, o, h)
+		for _, user := range []string{"a", "b"} {
+			r.dial().send(bytes.Repeat(framed([]byte(user)), requests))
+		}
+		eventually(t, "all are served", func() bool { return served.Load() == 2*requests })
+		if got := h.waits.Load(); (got == 0) != off {
+			t.Errorf("NoTurns=%t: got %d waits", off, got)
+		}
+	}
+}
+
 func TestConnectionsDoNotEnlargeATenantsPartOfTheCPU(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const warmUp, measured = 500, 500
@@ -41,7 +70,7 @@ func TestConnectionsDoNotEnlargeATenantsPartOfTheCPU(t *testing.T) {
 	var connected sync.WaitGroup
 	connected.Add(1)
 	done := make(chan struct{})
-	r := start(t, testOptions(), &tenantHandler{handler{serve: func(_ context.Context, r *Request) (Response, error) {
+	r := start(t, testOptions(), &tenantHandler{handler: handler{serve: func(_ context.Context, r *Request) (Response, error) {
 		connected.Wait()
 		n := total.Add(1)
 		if n == warmUp+measured {

@@ -22,6 +22,14 @@ const (
 	saturatedLoad = 0.6
 	saturatedFor  = time.Second
 
+	// A tenant counts as active for this long after a request. That spans the heartbeats and long
+	// polls of an ordinary consumer.
+	activeFor = 5 * time.Second
+
+	// A poll of the network starts one Slice for this many processors. One goroutine polls, and could
+	// not feed a large machine with single turns. A new request waits an eighth of a Slice longer.
+	processorsPerSlice = 8
+
 	// hogTime is just below the time for which Go lets a goroutine run before it preempts it.
 	hogTime = 8 * time.Millisecond
 )
@@ -34,17 +42,21 @@ const (
 //
 //  1. A connection that has used its turn, or whose tenant is ahead of the others, waits here.
 //  2. The dispatcher waits until a processor has nothing else to run and has polled the network.
-//  3. It wakes connections for one Slice, from the tenant that has used the least, and repeats.
+//  3. It wakes connections for one Slice per processorsPerSlice, from the tenant that has used the
+//     least, and repeats.
 //
 // A turn is not a slot, and is never given back. If its connection waits for a client, a disk or a
 // throttle, the processor has nothing to run, which starts the next turn.
 //
-// Nobody takes turns while only one tenant is connected, or while the processors have time to spare.
+// Nobody takes turns while only one tenant is active, or while the processors have time to spare.
 type CPU struct {
 	awaitIdle func()
 	epoch     time.Time // the times below are nanoseconds since then
 
-	several        atomic.Bool  // more than one tenant is connected
+	several        atomic.Bool // more than one tenant is connected
+	lastActive     atomic.Pointer[account]
+	sharedUntil    atomic.Int64 // a tenant other than lastActive is active until then
+	processors     atomic.Int64 // as of the last loadWindow
 	windowStart    atomic.Int64 // of the current loadWindow
 	windowWork     atomic.Int64
 	saturatedUntil atomic.Int64
@@ -75,6 +87,8 @@ func (c *CPU) Wait() { c.dispatcher.Wait() }
 // Conn is the state of one connection. Its zero value has no tenant. Only AddWork may be called
 // concurrently with another use.
 type Conn struct {
+	Observer Observer // may be nil
+
 	account *account
 	work    atomic.Int64  // nanoseconds since the last Take
 	cost    time.Duration // of the last turn; charged for the next one, whose cost is not known yet
@@ -96,9 +110,10 @@ func (c *CPU) Assign(conn *Conn, to Tenant) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	at := int64(time.Since(c.epoch))
 	work := time.Duration(conn.work.Swap(0)) // a login, before the first tenant, is free
 	if conn.account != nil {
-		if int64(time.Since(c.epoch)) < c.saturatedUntil.Load() {
+		if at < c.saturatedUntil.Load() {
 			conn.account.unpaid = min(conn.account.unpaid+work, maxCost)
 		}
 		conn.account.conns--
@@ -113,6 +128,7 @@ func (c *CPU) Assign(conn *Conn, to Tenant) {
 		}
 		conn.account = c.accounts[to]
 		conn.account.conns++
+		c.noteActive(conn.account, at)
 	}
 	c.several.Store(len(c.accounts) > 1)
 }
@@ -126,13 +142,34 @@ func (c *CPU) Take(conn *Conn, now time.Time, busy bool) bool {
 	}
 	at := int64(now.Sub(c.epoch))
 	c.countLoad(conn.cost, at)
-	if at >= c.saturatedUntil.Load() {
+	c.noteActive(conn.account, at)
+	if at >= c.saturatedUntil.Load() || at >= c.sharedUntil.Load() {
 		return false
 	}
 	if c.enqueue(conn, busy) {
-		<-conn.wake
+		conn.awaitTurn()
 	}
 	return true
+}
+
+func (conn *Conn) awaitTurn() {
+	if conn.Observer != nil {
+		end := conn.Observer.BeginWait(ForCPU)
+		defer end()
+	}
+	<-conn.wake
+}
+
+// noteActive records a tenant's request. If calls race, the next change of tenant corrects the result.
+func (c *CPU) noteActive(a *account, at int64) {
+	a.activeAt.Store(at)
+	if c.lastActive.Load() == a {
+		return
+	}
+	other := c.lastActive.Swap(a)
+	if other != nil && other != a {
+		c.sharedUntil.Store(other.activeAt.Load() + int64(activeFor))
+	}
 }
 
 // countLoad adds work to the current window, and evaluates that when it is over.
@@ -142,7 +179,8 @@ func (c *CPU) countLoad(work time.Duration, at int64) {
 	if at-start < int64(loadWindow) || !c.windowStart.CompareAndSwap(start, at) {
 		return
 	}
-	capacity := float64(at-start) * float64(runtime.GOMAXPROCS(0))
+	c.processors.Store(int64(runtime.GOMAXPROCS(0)))
+	capacity := float64(at-start) * float64(c.processors.Load())
 	if float64(c.windowWork.Swap(0)) >= saturatedLoad*capacity {
 		c.saturatedUntil.Store(at + int64(saturatedFor))
 	}
@@ -172,11 +210,11 @@ func (c *CPU) dispatch() {
 	for more := true; more; {
 		before := time.Now()
 		c.awaitIdle()
-		budget := Slice
+		budget := max(Slice, Slice*time.Duration(c.processors.Load())/processorsPerSlice)
 		// Work that takes no turns, such as compaction, leaves no processor idle. Connections then
 		// get as much time as it took, or they would get only one Slice whenever Go preempts it.
 		if other := time.Since(before) - started; other >= hogTime {
-			budget = other
+			budget = max(budget, other)
 		}
 		started, more = c.startTurns(budget)
 	}

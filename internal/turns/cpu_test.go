@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -254,7 +255,80 @@ func TestEachIdleProcessorStartsATurn(t *testing.T) {
 				t.Errorf("after %v of other work: got %d turns, want %d", step.otherWork, got, step.want)
 			}
 		}
+		cpu.processors.Store(64)
+		idle <- struct{}{}
+		synctest.Wait()
+		if got := started.Load(); got != 8 {
+			t.Errorf("with 64 processors: got %d turns, want 8", got)
+		}
 		close(idle)
 		cpu.Wait()
 	})
+}
+
+func TestIdleTenantCausesNoTurns(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		cpu := NewCPU(func() {})
+		defer cpu.Wait()
+		var busy [2]Conn
+		var quiet, idle Conn
+		cpu.Assign(&busy[0], Tenant{User: "busy", Weight: 1})
+		cpu.Assign(&busy[1], Tenant{User: "busy", Weight: 1})
+		cpu.Assign(&quiet, Tenant{User: "quiet", Weight: 1})
+		cpu.Assign(&idle, Tenant{User: "idle", Weight: 1})
+		expectTurns := func(when string, want time.Duration) {
+			var got time.Duration
+			for i := range 2 * activeFor / loadWindow {
+				busy[i%2].AddWork(loadWindow)
+				if cpu.Take(&busy[i%2], time.Now(), true) {
+					got += loadWindow
+				}
+				time.Sleep(loadWindow)
+			}
+			if got != want {
+				t.Errorf("%s: got turns for %v, want %v", when, got, want)
+			}
+		}
+		time.Sleep(activeFor)
+		expectTurns("beside idle tenants", 0)
+		cpu.Take(&quiet, time.Now(), false)
+		expectTurns("after one request", activeFor)
+	})
+}
+
+// BenchmarkDispatcher starts turns that claim a cost but do no work. Its rate thus tells how many
+// processors the dispatcher could keep busy, on a machine with the given number.
+func BenchmarkDispatcher(b *testing.B) {
+	for _, processors := range []int64{8, 64} {
+		for _, cost := range []time.Duration{Slice, Slice / 10} {
+			b.Run(fmt.Sprintf("processors=%d/turn=%v", processors, cost), func(b *testing.B) {
+				poller, err := OpenPoller()
+				if err != nil {
+					b.Fatal(err)
+				}
+				defer poller.Close()
+				cpu := NewCPU(poller.AwaitIdle)
+				defer cpu.Wait()
+				cpu.processors.Store(processors)
+				cpu.saturatedUntil.Store(math.MaxInt64)
+				conns := make([]Conn, 256)
+				for i := range conns {
+					cpu.Assign(&conns[i], Tenant{User: fmt.Sprint(i % 4), Weight: 1})
+				}
+				var taken atomic.Int64
+				var running sync.WaitGroup
+				for i := range conns {
+					running.Go(func() {
+						for taken.Add(1) <= int64(b.N) {
+							conns[i].AddWork(cost)
+							cpu.Take(&conns[i], cpu.epoch, true) // no loadWindow ends
+						}
+					})
+				}
+				running.Wait()
+				b.ReportMetric(float64(b.N)*cost.Seconds()/b.Elapsed().Seconds(), "processors-fed")
+			})
+		}
+	}
 }

@@ -3,6 +3,7 @@ package turns
 import (
 	"slices"
 	"sort"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,8 @@ type account struct {
 	used   time.Duration // on the scale of fairQueue.clock; constant while in fairQueue.waiting
 	unpaid time.Duration // the last turns of connections that have left
 	queue  connQueue
+
+	activeAt atomic.Int64 // of its last request, since CPU.epoch
 }
 
 // fairQueue orders tenants by start-time fair queuing: the one that has used the least time for its

@@ -19,6 +19,15 @@ const (
 
 func (c Cause) String() string { return [...]string{"cpu", "disk", "uploads"}[c] }
 
+// Observer is told about the waits of one connection.
+type Observer interface {
+	// BeginWait is called only if the connection has to wait, and end once after that.
+	BeginWait(Cause) (end func())
+}
+
+// minShare is the shortest Waiting. On a busy broker, everyone waits now and then.
+const minShare = 0.05
+
 // waitWindow is the period of Waited.Share. It is that of the rates and throttles shown beside it.
 const waitWindow = 11 * time.Second
 
@@ -78,10 +87,36 @@ func (w *Waits) Waited(c Cause) Waited {
 	return Waited{Total: t.total, Share: float64(t.total-oldest) / float64(waitWindow+t.at%time.Second)}
 }
 
+// Waiting is a recent wait, as reports show it.
+type Waiting struct {
+	For   string  `json:"for"`   // cpu, disk or uploads
+	Share float64 `json:"share"` // see Waited
+}
+
+// Longest returns the cause with the largest share, or the zero value if none is worth showing.
+func (w *Waits) Longest() (longest Waiting) {
+	for c := range NumCauses {
+		if share := w.Waited(c).Share; share >= minShare {
+			longest = longest.Overlap(Waiting{For: c.String(), Share: share})
+		}
+	}
+	return longest
+}
+
+// Overlap combines the waits of two clients or brokers, of which the longer stands for both.
+func (w Waiting) Overlap(other Waiting) Waiting {
+	if other.Share > w.Share {
+		return other
+	}
+	return w
+}
+
 func (t *waitTimer) add(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.advance()
+	if t.waiting == 0 || t.waiting+n == 0 {
+		t.advance()
+	}
 	t.waiting += n
 }
 

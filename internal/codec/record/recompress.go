@@ -3,7 +3,6 @@ package record
 import (
 	"context"
 	"io"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -52,9 +51,8 @@ func (b *Budget) charge(before, after int) int64 {
 // await reserves n bytes, which must not exceed the size. w may be nil.
 func (b *Budget) await(w Waiter, n int64) error {
 	return b.queue.do(w, func() error {
-		if w != nil {
-			defer w.Waited(time.Now())
-		}
+		end := beginWait(w)
+		defer end()
 		return b.free.Acquire(context.Background(), n)
 	})
 }

@@ -1,18 +1,13 @@
 package record
 
-import (
-	"time"
-
-	"kaasd/internal/turns"
-)
+import "kaasd/internal/turns"
 
 // Waiter is the client whose batch may have to wait for a decoder. Its methods are called
 // only if it does.
 type Waiter interface {
 	// Tenant returns a comparable value. Batches with equal values take one turn per round.
 	Tenant() any
-	// Waited reports a wait that began at start and has just ended.
-	Waited(start time.Time)
+	turns.Observer
 }
 
 // slots bounds the decoders that run at once, and serves waiting tenants in turns.
@@ -29,12 +24,17 @@ func (s slots) do(w Waiter, work func() error) error {
 		return w.Tenant()
 	})
 	if turn != nil {
-		start := time.Now()
+		end := beginWait(w)
 		<-turn
-		if w != nil {
-			w.Waited(start)
-		}
+		end()
 	}
 	defer s.Release()
 	return work()
+}
+
+func beginWait(w Waiter) (end func()) {
+	if w == nil {
+		return func() {}
+	}
+	return w.BeginWait(turns.ForCPU)
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kaasd/internal/turns"
 )
 
 type testWaiter struct {
@@ -11,8 +13,12 @@ type testWaiter struct {
 	waited time.Duration
 }
 
-func (w *testWaiter) Tenant() any            { return w.tenant }
-func (w *testWaiter) Waited(start time.Time) { w.waited = time.Since(start) }
+func (w *testWaiter) Tenant() any { return w.tenant }
+
+func (w *testWaiter) BeginWait(turns.Cause) func() {
+	start := time.Now()
+	return func() { w.waited = time.Since(start) }
+}
 
 func TestSlotsServeTenantsInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
