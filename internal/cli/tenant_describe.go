@@ -141,6 +141,9 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		allowed := limit(r.Limit > 0, formatRate(r.Quota, r.Limit), r.PerBroker)
 		rows = append(rows, []string{r.Quota, formatRate(r.Quota, r.Rate), allowed, cmp.Or(strings.Join(state, "; "), "-")})
 	}
+	if w := s.Waiting; w.Share > 0 {
+		rows = append(rows, []string{w.For, "-", "-", "waiting " + formatShare(w.Share) + " of the time"})
+	}
 	for _, r := range s.Resources {
 		format := func(n int64) string {
 			if r.Unit == "bytes" {
@@ -191,6 +194,9 @@ func tenantApplicationRows(s tenantadmin.Status) [][]string {
 		}
 		if a.ThrottledBy != nil {
 			state = append(state, "throttled "+formatShare(a.ThrottledShare)+" by "+describeThrottle(*a.ThrottledBy))
+		}
+		if w := a.Waiting; w.Share > 0 {
+			state = append(state, "waiting "+formatShare(w.Share)+" for the broker's "+w.For)
 		}
 		rows = append(rows, []string{
 			applicationName(a.Application), a.User, strconv.Itoa(a.Clients),

@@ -2,9 +2,12 @@ package handlers
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/turns"
 )
 
@@ -30,4 +33,45 @@ func TestWhoseTurnsAConnectionTakes(t *testing.T) {
 	r.activateTenants()
 	expect(shop, "cart", turns.Tenant{Pool: "shop", Weight: 5})
 	expect(bank, "ledger", turns.Tenant{Pool: "bank", Weight: 3})
+}
+
+func TestWaitShowsOnlyForItsTenantAndApplication(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := withLimitedTeams(t, "weight", "1")
+		connect := func(user, clientID string) *peer {
+			c := r.sessionOf(user)
+			c.clientID = clientID
+			c.get(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}, &message.ListGroupsResponse{})
+			return c
+		}
+		expect := func(name string, want turns.Waiting) {
+			t.Helper()
+			reports := report.TenantReports{Held: r.Tenants.Pool(name)}
+			reports.Pool, reports.Applications = r.Quotas.PoolUsage(time.Now(), name)
+			status := reports.Status()
+			if status.Waiting != want || status.Applications[0].Waiting != want {
+				t.Errorf("%s: got %+v, want it and its first application to show %v", name, status, want)
+			}
+			for _, a := range status.Applications {
+				mistaken := a.Application != "loader-*" && a.Waiting.Share > 0
+				if mistaken || a.ThrottledShare > 0 {
+					t.Errorf("%s: got %+v, want no throttle, and a wait only for the loader", name, a)
+				}
+			}
+		}
+		connect("bank", "loader-2")
+		connect("shop", "cart")
+		connect("shop", "loader-1")
+		end := connect("shop", "loader-2").session.BeginWait(turns.ForDisk)
+		time.Sleep(5500 * time.Millisecond)
+		end()
+		time.Sleep(500 * time.Millisecond)
+		expect("shop", turns.Waiting{For: "disk", Share: 0.5})
+		expect("bank", turns.Waiting{})
+		time.Sleep(11 * time.Second)
+		expect("shop", turns.Waiting{})
+		if got := r.Tenants.Pool("shop").Counters.Waited[turns.ForDisk]; got != 5500*time.Millisecond {
+			t.Errorf("got a total of %v, want 5.5s", got)
+		}
+	})
 }

@@ -60,6 +60,7 @@ func clientUsage(r *clientRecord, c bucket.Clock, now int64) report.ClientUsage 
 		u.Pool = r.State.pool.Name
 		u.Stored = r.State.pool.Stored != nil
 	}
+	u.Waiting = r.Waits.Longest()
 	u.Rejected = r.Rejection.Recent(c.Time(now))
 	if u.ThrottledRequests > 0 {
 		u.LastThrottledBy = model.Kind(r.State.throttledKind.Load()).String()

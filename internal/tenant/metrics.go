@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/series"
 	"kaasd/internal/metric"
+	"kaasd/internal/turns"
 )
 
 var (
@@ -26,6 +27,8 @@ var (
 		"Bytes that the tenant produced or fetched.", "pool", "user", "direction")
 	requestSecondsDesc = metric.NewDesc("kaasd_tenant_request_seconds_total",
 		"Time that the broker spent on the tenant's requests.", "pool", "user")
+	waitSecondsDesc = metric.NewDesc("kaasd_tenant_wait_seconds_total",
+		"Time in which a request of the tenant waited for its turn at the cpu, the disk or the uploads.", resourceLabels...)
 	budgetUsageDesc = metric.NewDesc("kaasd_budget_usage",
 		"What all tenants hold of a resource, in bytes or as a count.", "resource")
 	budgetLimitDesc = metric.NewDesc("kaasd_budget_limit",
@@ -70,7 +73,7 @@ type tenantSeries struct {
 	counter    series.Counter[Counters]
 	rejectedAt time.Time
 	status     Status  // of the current scrape
-	part       float64 // the tenant's largest fraction of any resource or limit
+	part       float64 // the tenant's largest fraction of any resource or limit, or of time spent waiting
 	hasSeries  bool
 }
 
@@ -91,7 +94,10 @@ func (c *Collector) HasSeries(pool string) bool {
 
 // Descs implements metric.Source.
 func (*Collector) Descs() []*metric.Desc {
-	return []*metric.Desc{usageDesc, limitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, budgetUsageDesc, budgetLimitDesc}
+	return []*metric.Desc{
+		usageDesc, limitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, waitSecondsDesc,
+		budgetUsageDesc, budgetLimitDesc,
+	}
 }
 
 // Gather implements metric.Source.
@@ -183,7 +189,7 @@ func (t *tenantSeries) observe(s Status, totals Amounts, now time.Time) {
 		t.rejectedAt = now
 	}
 	t.status = s
-	t.part = 0
+	t.part = s.Waiting.Share
 	for r, used := range s.Used {
 		t.part = max(t.part, float64(used)/float64(max(totals[r], used, 1)))
 		if limit := s.Limits[r]; limit > 0 {
@@ -234,6 +240,12 @@ func (s *Status) collect(out *metric.Table, pool, user string) {
 		out.Counter(rejectionsDesc, float64(rejections), pool, user, r.String())
 		if allowed > 0 {
 			out.Gauge(limitDesc, float64(allowed), pool, user, r.String())
+		}
+	}
+	for cause := range turns.NumCauses {
+		always := cause == turns.ForCPU && user != UnownedLabel
+		if waited := s.Counters.Waited[cause]; waited > 0 || always {
+			out.Counter(waitSecondsDesc, waited.Seconds(), pool, user, cause.String())
 		}
 	}
 	if user != UnownedLabel {

@@ -16,6 +16,7 @@ type Status struct {
 	Limits   Amounts // of the policy; 0 is none
 	Fair     Amounts // the most that each fair budget allows now; 0 where that rule is off
 	Counters Counters
+	Waiting  turns.Waiting
 	// StatusConnections are in the status allowance, and not in Used.
 	StatusConnections int64
 	// RejectedBy names the Cause that made a request fail within the last minute, or is empty.
@@ -89,6 +90,7 @@ func (l *Ledger) status(a *account) Status {
 	for c := range turns.NumCauses {
 		s.Counters.Waited[c] = a.waits.Waited(c).Total
 	}
+	s.Waiting = a.waits.Longest()
 	s.StatusConnections = a.allowance.connections.Load()
 	if pool := a.pool.Load(); pool != nil {
 		s.Limits = pool.Limits

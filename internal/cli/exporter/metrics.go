@@ -40,6 +40,7 @@ var (
 	appConnectionsDesc = applicationDesc("connections", "Open connections of an application.")
 	appThrottledDesc   = applicationDesc("throttled_ratio", "Part of the time in which its most throttled client waited.")
 	appThrottledByDesc = applicationDesc("throttled_by", "Always 1. The limit that throttled it longest.", "quota", "scope")
+	appWaitingDesc     = applicationDesc("waiting_ratio", "Part of the time in which a client waited for a turn.", "resource")
 	appRejectedDesc    = applicationDesc("rejected", "Always 1. Why it was rejected within the last minute.", "reason")
 )
 
@@ -158,6 +159,9 @@ func (s samples) addApplication(a stored.ApplicationStatus) {
 	s.gauge(appThrottledDesc, a.ThrottledShare)
 	if by := a.ThrottledBy; by != nil {
 		s.with(by.Quota, by.Scope).gauge(appThrottledByDesc, 1)
+	}
+	if w := a.Waiting; w.Share > 0 {
+		s.with(w.For).gauge(appWaitingDesc, w.Share)
 	}
 	if a.RejectedFor != "" {
 		s.with(a.RejectedFor).gauge(appRejectedDesc, 1)

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/turns"
 )
 
 func scrape(e *Exporter) string {
@@ -28,6 +29,7 @@ func scrapeEverything() string {
 	app := stored.ApplicationStatus{
 		User: "shop", Application: "a\"\n\xff", ProduceRate: 5, FetchRate: 6, ThrottledShare: 0.75, RejectedFor: "storage",
 		ThrottledBy: &stored.ThrottledBy{Quota: "produce", Scope: stored.ScopeTenant},
+		Waiting:     turns.Waiting{For: "disk", Share: 0.25},
 	}
 	e := New(Options{})
 	e.status.Store(&statusResult{tenant: "shop", brokers: []tenantadmin.BrokerStatus{
@@ -49,7 +51,7 @@ func TestMissingBrokerHasNoValues(t *testing.T) {
 	for _, want := range []string{
 		`broker="2"`, `broker_up{broker="2",tenant="shop"} 0`, `request_limit_ratio{broker="1",tenant="shop"} 0.02`,
 		`application_throttled_ratio{application="a\"\n` + "\ufffd" + `",broker="1",tenant="shop",user="shop"} 0.75`,
-		`quota="fetch",tenant="shop",user="shop"} 6`,
+		`quota="fetch",tenant="shop",user="shop"} 6`, `resource="disk",tenant="shop",user="shop"} 0.25`,
 	} {
 		if n := strings.Count(page, want); n != 1 {
 			t.Errorf("got %s %d times, want once in:\n%s", want, n, page)

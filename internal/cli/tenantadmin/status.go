@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenantplan"
+	"kaasd/internal/turns"
 )
 
 // Status is a tenant's status over all brokers. The fields of stored.Status say how they combine.
@@ -22,6 +23,8 @@ type Status struct {
 	MissingBrokers []int32 `json:"missing_brokers"` // that did not report
 	WindowSeconds  float64 `json:"window_seconds"`
 	ClientIDQuotas bool    `json:"-"`
+
+	Waiting turns.Waiting `json:"waiting,omitzero"`
 
 	Rates        []stored.RateStatus        `json:"rates"`
 	Resources    []stored.ResourceStatus    `json:"resources"`
@@ -158,6 +161,7 @@ func (s *Status) add(part stored.Status) {
 	s.Brokers = append(s.Brokers, part.Broker)
 	s.WindowSeconds = part.WindowSeconds
 	s.ClientIDQuotas = s.ClientIDQuotas || part.ClientIDQuotas
+	s.Waiting = s.Waiting.Overlap(part.Waiting)
 	s.OmittedUsers = max(s.OmittedUsers, part.OmittedUsers)
 	s.OmittedApplications = max(s.OmittedApplications, part.OmittedApplications)
 	for _, r := range part.Rates {
@@ -197,6 +201,7 @@ func (s *Status) addApplication(a stored.ApplicationStatus) {
 		sum.ProduceRate += a.ProduceRate
 		sum.FetchRate += a.FetchRate
 		sum.RejectedFor = cmp.Or(sum.RejectedFor, a.RejectedFor)
+		sum.Waiting = sum.Waiting.Overlap(a.Waiting)
 		if a.ThrottledShare > sum.ThrottledShare {
 			sum.ThrottledShare = a.ThrottledShare
 			sum.ThrottledBy = a.ThrottledBy

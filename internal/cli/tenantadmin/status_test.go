@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/turns"
 )
 
 func TestStatusCombinesBrokers(t *testing.T) {
@@ -49,5 +50,16 @@ func TestStatusCombinesBrokers(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, sum); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestLongestWaitStandsForAllBrokers(t *testing.T) {
+	want := turns.Waiting{For: "uploads", Share: 0.6}
+	sum := newStatus()
+	for _, w := range []turns.Waiting{{For: "cpu", Share: 0.2}, want, {}} {
+		sum.add(stored.Status{Waiting: w, Applications: []stored.ApplicationStatus{{Application: "cart", Waiting: w}}})
+	}
+	if sum.Waiting != want || sum.Applications[0].Waiting != want {
+		t.Errorf("got %v, and %v for the application, want %v", sum.Waiting, sum.Applications[0].Waiting, want)
 	}
 }

@@ -22,7 +22,10 @@ type table struct{ columns, optional string }
 // The first column holds the quota key, and its header names the table.
 var (
 	quotaTable  = table{"QUOTA USER CLIENT-ID IP LIMIT RATE USE THROTTLED TOTAL LAST REQ/S MUTED", "IP"}
-	clientTable = table{"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE EXCESS THROTTLED BY TOTAL LAST MUTED", "IDS POOL EXCESS BY"}
+	clientTable = table{
+		"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE EXCESS THROTTLED BY WAITING TOTAL LAST MUTED",
+		"IDS POOL EXCESS BY WAITING",
+	}
 	sharedTable = table{"SHARED NAME LIMIT SHARE RATE USE EXCESS THROTTLED TOTAL LAST MUTED", "SHARE EXCESS"}
 )
 
@@ -39,6 +42,9 @@ func (r Row) cells(now time.Time) map[string]string {
 	}
 	if r.ThrottledShare > 0 {
 		cells["BY"] = cells["NAME"]
+	}
+	if w := r.Waiting; w.Share > 0 {
+		cells["WAITING"] = formatPercent(w.Share) + " " + w.For
 	}
 	if r.unmeasured {
 		cells["LIMIT"], cells["RATE"] = "", ""

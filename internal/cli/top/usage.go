@@ -35,6 +35,7 @@ func clientRows(clients []report.ClientUsage, group report.Grouping) (rows []Row
 			if c.Clients > 1 {
 				row.ClientID, row.Clients = &c.Application, c.Clients
 			}
+			row.Waiting = c.Waiting
 			row.Stored = c.Stored && row.Scope == report.ScopePool
 			rows = append(rows, row)
 		}
@@ -43,7 +44,7 @@ func clientRows(clients []report.ClientUsage, group report.Grouping) (rows []Row
 }
 
 // rowsOfClient returns a row for each direction in which a client has had traffic, and one
-// if it is throttled mainly for its request time or its mutations.
+// if it is throttled mainly for its request time or its mutations. A client that waits has at least one.
 func rowsOfClient(c report.ClientUsage) (rows []Row) {
 	for key, t := range map[clientquota.Key]report.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
 		row := trafficRow(key, t.Traffic)
@@ -59,6 +60,9 @@ func rowsOfClient(c report.ClientUsage) (rows []Row) {
 		row := throttlingRow(by.Quota, c.Throttling)
 		row.Scope, row.Name, row.unmeasured = by.Scope, by.Name, true
 		rows = append(rows, row)
+	}
+	if len(rows) == 0 && c.Waiting.Share > 0 {
+		rows = append(rows, Row{Quota: clientquota.Request.Short, unmeasured: true})
 	}
 	return rows
 }

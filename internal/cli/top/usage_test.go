@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
+	"kaasd/internal/turns"
 )
 
 func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
@@ -52,6 +53,27 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 		"produce   shop  e          1 kB/s     10 B/s     0%         -             0",
 		"request   shop  f          -          -          90%        quota         1",
 		"mutation  shop  g          -          -          90%        quota         1",
+	}
+	if diff := cmp.Diff(want, v.report().Lines(80)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestUsageNamesAWait(t *testing.T) {
+	writes := report.ClientTraffic{Traffic: usage.Traffic{Bytes: 1, Rate: 1024}}
+	var s sample
+	s.usage.Clients = []report.ClientUsage{
+		{User: "shop", ClientID: "a", Produce: writes, Waiting: turns.Waiting{For: "disk", Share: 0.8}},
+		{User: "shop", ClientID: "b", Produce: writes},
+		{User: "shop", ClientID: "c", Waiting: turns.Waiting{For: "cpu", Share: 0.3}},
+	}
+	v := &view{Options: Options{Sort: "user", Limit: 20}}
+	v.update(s)
+	want := []string{
+		"USAGE    USER  CLIENT-ID  LIMIT  RATE       THROTTLED  WAITING   TOTAL  MUTED",
+		"produce  shop  a          none   1.0 KiB/s  0%         80% disk  0      0",
+		"produce  shop  b          none   1.0 KiB/s  0%         -         0      0",
+		"request  shop  c          -      -          0%         30% cpu   0      0",
 	}
 	if diff := cmp.Diff(want, v.report().Lines(80)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

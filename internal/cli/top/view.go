@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/quota/report"
+	"kaasd/internal/turns"
 )
 
 // Row is the usage of one quota key by an entity, a client or a shared limit.
@@ -27,6 +28,8 @@ type Row struct {
 	ThrottledShare    float64    `json:"throttled_share"` // of the quota window
 	ThrottledRequests int64      `json:"throttled_requests"`
 	LastThrottledAt   *time.Time `json:"last_throttled_at,omitempty"`
+
+	Waiting turns.Waiting `json:"waiting,omitzero"` // of the client, in any direction
 
 	Pool   string  `json:"pool,omitempty"`   // of the client
 	Scope  string  `json:"scope,omitempty"`  // of the limit: quota, pool, topic or broker

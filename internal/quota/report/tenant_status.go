@@ -30,7 +30,7 @@ func (r TenantReports) Status() stored.Status {
 	s := stored.Status{
 		Broker: int32(r.Broker), Mode: r.Pool.Mode, WindowSeconds: bucket.RateWindow.Seconds(), ClientIDQuotas: r.ClientIDQuotas,
 		Rates:     []stored.RateStatus{r.byteRate(model.Produce, r.Pool.Produce), r.byteRate(model.Fetch, r.Pool.Fetch)},
-		Resources: r.resources(), Users: r.users(), Applications: r.applications(),
+		Resources: r.resources(), Users: r.users(), Applications: r.applications(), Waiting: r.Held.Waiting,
 	}
 	if request := r.Pool.Request; request != nil {
 		s.Rates = append(s.Rates, stored.RateStatus{
@@ -111,6 +111,7 @@ func (r TenantReports) applications() []stored.ApplicationStatus {
 		s := stored.ApplicationStatus{
 			User: c.User, Application: c.Application, Clients: c.Clients, Connections: c.Connections,
 			ProduceRate: c.Produce.Rate, FetchRate: c.Fetch.Rate, ThrottledShare: c.ThrottledShare, ThrottledBy: throttledBy(&c),
+			Waiting: c.Waiting,
 		}
 		if c.Clients == 1 && strings.HasPrefix(c.Application, "*") {
 			s.ClientID = c.ClientID
@@ -119,7 +120,7 @@ func (r TenantReports) applications() []stored.ApplicationStatus {
 		case c.Rejected != nil:
 			s.RejectedFor = cmp.Or(c.Rejected.Resource, c.Rejected.Error)
 			rejected = append(rejected, s)
-		case s.ThrottledBy != nil:
+		case s.ThrottledBy != nil || s.Waiting.Share > 0:
 			throttled = append(throttled, s)
 		case s.Connections > 0 || s.ProduceRate+s.FetchRate > 0:
 			others = append(others, s)

@@ -5,6 +5,7 @@ import (
 
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
+	"kaasd/internal/turns"
 )
 
 // UsageFilter selects and orders clients for Usage.
@@ -78,6 +79,8 @@ type ClientUsage struct {
 	LastThrottledBy string        `json:"last_throttled_by,omitempty"` // a Kind
 	Produce         ClientTraffic `json:"produce"`
 	Fetch           ClientTraffic `json:"fetch"`
+	// Waiting is the longest wait of any of the clients for a turn, which is no throttle.
+	Waiting turns.Waiting `json:"waiting,omitzero"`
 	// Rejected is the latest rejection of any of the clients within usage.RejectionWindow.
 	Rejected *usage.Rejection `json:"rejected,omitempty"`
 

@@ -117,6 +117,7 @@ func (c *ClientUsage) join(o *ClientUsage) {
 		c.Hashes, o.Hashes = o.Hashes, c.Hashes
 	}
 	c.Hashes = append(c.Hashes, o.Hashes...)
+	c.Waiting = c.Waiting.Overlap(o.Waiting)
 	c.Throttling.Overlap(o.Throttling)
 	c.Produce.Overlap(o.Produce.Throttling)
 	c.Fetch.Overlap(o.Fetch.Throttling)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/turns"
 )
 
 // maxStatusBytes bounds an encoded Status. A Kafka string holds math.MaxInt16 bytes.
@@ -21,11 +22,13 @@ type Status struct {
 	WindowSeconds float64 `json:"window_seconds"` // over which rates and throttled shares are measured
 	// ClientIDQuotas is set if the quota model has quotas for client IDs.
 	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
+	// Waiting is the tenant's longest wait for a turn. Take the one with the largest share.
+	Waiting turns.Waiting `json:"waiting,omitzero"`
 
 	Rates        []RateStatus        `json:"rates"`        // produce, fetch, and request if it is limited
 	Resources    []ResourceStatus    `json:"resources"`    // those that are used, limited or were rejected
 	Users        []UserStatus        `json:"users"`        // with open connections, most first
-	Applications []ApplicationStatus `json:"applications"` // rejected, then throttled, then busiest first
+	Applications []ApplicationStatus `json:"applications"` // rejected, then throttled or waiting, then busiest first
 
 	// The entries at the end of those two lists that did not fit. The same entry can be
 	// missing on several brokers, so take the maximum and read it as "at least".
@@ -95,6 +98,8 @@ type ApplicationStatus struct {
 	// was muted. Take the maximum, and the ThrottledBy that goes with it.
 	ThrottledShare float64      `json:"throttled_share,omitempty"`
 	ThrottledBy    *ThrottledBy `json:"throttled_by,omitempty"`
+	// Waiting is the longest wait of any client for a turn. Take the one with the largest share.
+	Waiting turns.Waiting `json:"waiting,omitzero"`
 	// RejectedFor is the resource, such as storage, for which a request was rejected within
 	// the last minute, or the error of another failed write, such as MESSAGE_TOO_LARGE. Any
 	// broker's counts.

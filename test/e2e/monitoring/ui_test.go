@@ -24,6 +24,7 @@ func TestUIOfLoadedBroker(t *testing.T) {
 	b := startLoadedBroker(t, dir)
 	browser := openBrowser(t, b, "ui.mjs", "http://"+b.HTTP+"/ui")
 	browser.check(t, "light", "dark", "detail", "tenants", "tenantPage", "topics", "groups", "narrow", "keyboardOnly", "opensWithHistory")
+	browser.check(t, "waitingClient")
 
 	writeFile(t, dir, "credentials.json", "{")
 	writeFile(t, dir, "policy.yaml", "version: 1\npoools: []\n")

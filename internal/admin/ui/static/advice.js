@@ -1,7 +1,7 @@
 // Explains which limit applies to a client and how to change it.
 
 /** @import { Child } from "./dom.js" */
-/** @import { Bottleneck, Client, Direction, Entity, Limit, Status } from "./schema.js" */
+/** @import { Bottleneck, Client, Direction, Entity, Limit, Status, Waiting } from "./schema.js" */
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import { exactBytes, percent, printable, quotaArgument, quotaValue, rate, shellQuote } from "./format.js";
@@ -192,4 +192,11 @@ export async function advise(client, quota, status, bottlenecks) {
     h("p", {}, "The ", strong(`${quota} quota`), ` is ${quotaValue(quota, limit)}. To double it for this client:`),
     setCommand(ownEntity(client, status), quota, 2 * limit, status),
   ];
+}
+
+/** @param {Waiting} waiting */
+export function explainWait(waiting) {
+  const resource = { cpu: "CPU", disk: "disk", uploads: "uploads to the object store" }[waiting.for];
+  const remedy = ". A higher quota does not shorten that. Limit the busiest tenant, or add capacity.";
+  return h("p", {}, `It waits ${percent(waiting.share)} of the time for the broker's `, strong(resource), remedy);
 }

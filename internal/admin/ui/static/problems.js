@@ -43,6 +43,6 @@ export const rejectedEntries = (applications, snapshot) => byName(applications).
  */
 export function throttledEntries(applications, { status }, bottlenecks) {
   // The heading is about the throttle, even if the application is also rejected.
-  const throttled = byName(applications).map((c) => ({ ...c, rejected: undefined }));
+  const throttled = byName(applications).map((c) => ({ ...c, rejected: undefined, waiting: undefined }));
   return Promise.all(throttled.map(async (c) => entry(c, await advise(c, mainQuota(c), status, bottlenecks))));
 }

@@ -50,6 +50,7 @@ export interface Bottleneck {
   heaviest: { user: string; application: string; share: number; command?: string };
 }
 
+export type Waiting = { for: "cpu" | "disk" | "uploads"; share: number };
 export type TenantName = { pool?: string; user?: string };
 export type ClientName = { user: string; client_id: string };
 
@@ -64,6 +65,7 @@ export interface Client extends ClientName, Record<Direction, Traffic & { limit:
   throttled_requests: number;
   last_throttled_at?: string;
   throttled_by?: { quota: string; scope: Limit["scope"]; name?: string };
+  waiting?: Waiting;
   rejected?: Rejection;
 }
 

@@ -2,7 +2,7 @@
 
 /** @import { Child } from "./dom.js" */
 /** @import { Samples } from "./history.js" */
-/** @import { Client, Direction, Rejection, Shared, Traffic } from "./schema.js" */
+/** @import { Client, Direction, Rejection, Shared, Traffic, Waiting } from "./schema.js" */
 import { h } from "./dom.js";
 import { count, percent, plural, printable, rate } from "./format.js";
 import { span, times } from "./history.js";
@@ -157,12 +157,13 @@ export function bar(use, own) {
 }
 
 /**
- * Shows a rejection, or the share of time throttled, or else the excess over a limit in observe mode.
- * @param {Record<Direction, Traffic> & {throttled_share?: number, rejected?: Rejection}} usage
+ * Shows a rejection, or the share of time throttled or waiting, or else the excess over a limit in observe mode.
+ * @param {Record<Direction, Traffic> & {throttled_share?: number, waiting?: Waiting, rejected?: Rejection}} usage
  */
-export function stateBadge({ produce, fetch, throttled_share, rejected }) {
+export function stateBadge({ produce, fetch, throttled_share, waiting, rejected }) {
   if (rejected) return badge("Rejected", "bad");
   const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
+  if (waiting && waiting.share > share) return badge(`Waiting ${percent(waiting.share)} for ${waiting.for}`, "warn");
   if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");
   const excess = produce.observed_excess_rate + fetch.observed_excess_rate;
   if (excess > 0) return badge(`Observed ${rate(excess)} over`, "info");

@@ -215,3 +215,22 @@ export async function fillingDisk(page) {
   await page.route(/v1\/status/, (route) => route.fulfill({ json }));
   await shows(page, "#banners", /^The disk is almost full. 12 MiB is free/);
 }
+
+/** @param {import("playwright-core").Page} page */
+export async function waitingClient(page) {
+  await page.route(/v1\/usage/, async (route) => {
+    const json = await (await route.fetch()).json();
+    for (const client of json.data.clients ?? []) {
+      if (client.user === "alice") Object.assign(client, { throttled_share: 0, waiting: { for: "disk", share: 0.8 } });
+    }
+    await route.fulfill({ json });
+  });
+  await openView(page, "Tenants");
+  await shows(page, "#tenant-table tr", /^alice user in no pool Waiting 80% for disk/);
+  await openView(page, "Clients");
+  await shows(page, ROWS, /^billing alice Waiting 80% for disk/);
+  await page.click(`${ROWS}:has-text("billing") .sparkline`);
+  await shows(page, "dialog .advice", /^It waits 80% of the time for the broker's disk/);
+  await closeDetail(page);
+  await page.unrouteAll({ behavior: "wait" });
+}

@@ -1,7 +1,7 @@
 // One client: its charts, every limit that applies to it, and its connections.
 
 /** @import { Client, ClientName, Connection, Resolution, Snapshot } from "../schema.js" */
-import { advise, limitName, mainQuota } from "../advice.js";
+import { advise, explainWait, limitName, mainQuota } from "../advice.js";
 import { DIRECTIONS, get, getBottlenecks, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
 import { h, render } from "../dom.js";
@@ -59,6 +59,7 @@ async function adviceList(client, snapshot) {
   const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
   const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status, bottlenecks)));
+  if (client.waiting) advice.unshift([explainWait(client.waiting)]);
   if (client.rejected) advice.unshift(explainRejection(client, snapshot));
   return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
 }

@@ -76,6 +76,9 @@ export function worstState(tenant) {
   const holding = fullest(tenant);
   if (holding?.rejected_by) return { rank: 5, text: "Rejected", tone: "bad", cause: resourceName(holding) };
   if (usage?.rejected) return { rank: 5, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
+  if (usage?.waiting && usage.waiting.share > usage.throttled_share) {
+    return { rank: 4, text: `Waiting ${percent(usage.waiting.share)}`, tone: "warn", cause: `for ${usage.waiting.for}` };
+  }
   if (usage && usage.throttled_share > 0) {
     return { rank: 4, text: `Throttled ${percent(usage.throttled_share)}`, tone: "warn", cause: throttleCause(usage) };
   }
