@@ -135,6 +135,7 @@ func (c *clusterBackend) storeOptions() remote.Options {
 	cfg, o := c.b.cfg, c.b.cfg.Cluster.Options
 	o.KV, o.Bucket, o.Dir, o.Budgets = c.kv, c.bucket, cfg.DataDir, cfg.Budgets()
 	o.Expiry = cfg.Storage.Expiry
+	o.NoTurns = !cfg.Turns.Disk()
 	o.SaveMetadata = func(ctx context.Context) error { return c.b.metadata.Save(ctx) } // opened after the store
 	switch {
 	case cfg.Storage.FS != nil:
@@ -191,7 +192,10 @@ func (c *clusterBackend) close() {
 // disk reserve.
 type cachedStore struct{ *remote.Store }
 
-var _ handlers.RemoteStore = cachedStore{}
+var (
+	_ handlers.RemoteStore = cachedStore{}
+	_ handlers.Backlog     = cachedStore{}
+)
 
 func (s cachedStore) FreeSpace() (free, reserve int64, err error) {
 	_, free, err = s.Disk()

@@ -36,3 +36,8 @@ func (q *connQueue) pop() *Conn {
 	q.served += conn.cost
 	return conn
 }
+
+func (q *connQueue) remove(conn *Conn) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *Conn) bool { return other == conn })
+	q.backlog -= conn.cost
+}

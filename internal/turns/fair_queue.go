@@ -18,7 +18,7 @@ const (
 	maxFactor = 100
 )
 
-// account is a tenant's use of the CPU.
+// account is a tenant's use of the CPU or of a ByteQueue.
 type account struct {
 	tenant Tenant
 	conns  int
@@ -26,7 +26,7 @@ type account struct {
 	unpaid time.Duration // the last turns of connections that have left
 	queue  connQueue
 
-	activeAt atomic.Int64 // of its last request, since CPU.epoch
+	activeAt atomic.Int64 // of its last request, since its owner's epoch
 }
 
 // fairQueue orders tenants by start-time fair queuing: the one that has used the least time for its
@@ -87,6 +87,19 @@ func (q *fairQueue) pop() *Conn {
 		q.clientIDs--
 	}
 	return conn
+}
+
+// remove takes out a connection that waits.
+func (q *fairQueue) remove(conn *Conn) {
+	a := conn.account
+	a.queue.remove(conn)
+	if a.queue.len() > 0 {
+		return
+	}
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *account) bool { return other == a })
+	if a.tenant.ClientID != "" {
+		q.clientIDs--
+	}
 }
 
 func (q *fairQueue) insert(a *account) {

@@ -60,6 +60,7 @@ func (w *writer) apply(p *pending) {
 	defer w.mu.Unlock()
 	w.head = walPosition{p.directory.Number, bytes}
 	w.sealed, w.memory = slices.Delete(w.sealed, 0, 1), w.memory-p.memory
+	w.backlog -= p.size
 	w.recordCommit(p, now)
 	w.updateCapacity()
 }

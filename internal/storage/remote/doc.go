@@ -60,6 +60,21 @@
 // keeps checkpointed batches while they are cached, so recent reads need no download and
 // no second local copy.
 //
+// # Admission
+//
+// Objects are committed in order, so one tenant's backlog delays all others. While several
+// tenants write, AdmitProduce keeps that backlog in their sockets:
+//
+//  1. A request waits if the backlog fills the uploadWindow, if full objects await an upload,
+//     or if WaitForCapacity is about to block.
+//  2. Tenants that wait are admitted by bytes and weight, at a pace that spreads the window
+//     over parallel uploads.
+//  3. A small request passes them if its tenant uses less than they do.
+//
+// Nothing waits during a stall or after the session. A short backlog makes objects smaller,
+// down to one per Options.WALInterval. Fewer parallel uploads would save those PUTs, but
+// would lose the link to the checkpoints.
+//
 // # Lock order
 //
 //	Log.checkpointing  held during a checkpoint

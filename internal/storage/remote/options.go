@@ -31,6 +31,7 @@ type Options struct {
 	WALInterval        time.Duration // cluster.wal.interval; may be AutoWALInterval
 	CheckpointInterval time.Duration // cluster.checkpoint.interval; may be LazyCheckpoints
 	GCDelay            time.Duration // cluster.gc.delay
+	NoTurns            bool          // tenants.turns excludes the disk
 	storage.Expiry
 
 	CacheBytes int64         // cluster.cache.bytes: half for WAL blocks, half for segments

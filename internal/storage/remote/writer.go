@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/object/retry"
 	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/internal/turns"
 )
 
 const (
@@ -34,11 +35,15 @@ type writer struct {
 	sealed   []*pending // not yet committed, in order
 	lastSeal time.Time
 	memory   int64       // of unsealed and sealed
+	backlog  int64       // bytes of their batches
 	head     walPosition // the end of what is committed and in the tails
 	progress progress
 	timing   uploadTiming
 	limit    int64         // the walPosition.bytes at which producers wait for checkpoints
 	blocked  chan struct{} // set while there is no capacity, then closed
+
+	admission admission
+	overdraft int64 // bytes added since checkpoints fell behind, with their index entries
 }
 
 // walPosition is a point in the session's WAL.
@@ -51,6 +56,8 @@ type walPosition struct {
 type pending struct {
 	buffer         wal.Buffer
 	memory         int64
+	size           int64 // of its batches
+	closed         bool  // it takes no more batches, even if its buffer has room
 	opened, sealed time.Time
 
 	// The upload sets directory and blocks, and then stored under writer.mu.
@@ -59,8 +66,13 @@ type pending struct {
 	stored    bool
 }
 
+func (p *pending) full() bool { return p.closed || p.buffer.Full() }
+
 func newWriter(s *session) *writer {
-	return &writer{session: s, limit: s.store.o.spoolBytes() / 2, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1)}
+	return &writer{
+		session: s, limit: s.store.o.spoolBytes() / 2, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1),
+		admission: admission{queue: turns.NewByteQueue(time.Now()), window: uploadWindow{bytes: maxWindow}},
+	}
 }
 
 func signal(c chan<- struct{}) {
@@ -75,22 +87,45 @@ func signal(c chan<- struct{}) {
 func (w *writer) add(l *Log, b record.Batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if n := len(w.unsealed); n == 0 || w.unsealed[n-1].buffer.Full() {
-		w.unsealed = append(w.unsealed, &pending{opened: time.Now()})
-	}
-	p := w.unsealed[len(w.unsealed)-1]
+	size := int64(len(b))
+	p := w.objectFor(size)
 	p.buffer.Add(l.id, l.partition.IsInternal(), b)
-	if p.memory == 0 || p.buffer.Full() {
+	if p.memory == 0 || p.full() {
 		signal(w.filled)
 	}
 	grown := p.buffer.Memory() - p.memory
 	p.memory, w.memory = p.memory+grown, w.memory+grown
+	p.size += size
+	w.backlog += size
+	w.overdraft += size + entryBytes
 	w.updateCapacity()
 }
+
+// objectFor returns the object that takes the next batch. The caller holds mu.
+func (w *writer) objectFor(size int64) *pending {
+	probe := false
+	if w.backlog >= minWindow/2 && w.takesTurns() {
+		probe = w.admission.window.startProbe(size, time.Now())
+	}
+	if n := len(w.unsealed); n > 0 {
+		last := w.unsealed[n-1]
+		if !probe && !last.full() {
+			return last
+		}
+		last.closed = true
+	}
+	p := &pending{opened: time.Now(), closed: probe}
+	w.unsealed = append(w.unsealed, p)
+	return p
+}
+
+// interval returns the time between objects that are not full. The caller holds mu.
+func (w *writer) interval() time.Duration { return w.timing.interval(w.session.store.o.WALInterval) }
 
 // runUploads seals and uploads objects until the session ends. While all uploads are
 // busy, the open object keeps growing.
 func (w *writer) runUploads() {
+	defer w.resumeAdmission() // waiting producers must learn that the session has ended
 	var encoder wal.Encoder
 	slots := semaphore.NewWeighted(maxUploads)
 	for slots.Acquire(w.session.ctx, 1) == nil {
@@ -120,13 +155,13 @@ func (w *writer) seal() (*pending, <-chan time.Time) {
 		return nil, nil
 	}
 	p, now := w.unsealed[0], time.Now()
-	interval := w.timing.interval(w.session.store.o.WALInterval)
-	wait := max(interval-now.Sub(w.lastSeal), idleLinger-now.Sub(p.opened))
-	if wait > 0 && !p.buffer.Full() {
+	wait := max(w.interval()-now.Sub(w.lastSeal), idleLinger-now.Sub(p.opened))
+	if wait > 0 && !p.full() {
 		return nil, time.After(wait)
 	}
 	p.sealed, w.lastSeal = now, now
 	w.unsealed, w.sealed = w.unsealed[1:], append(w.sealed, p)
+	w.admitWaiting()
 	return p, nil
 }
 
@@ -158,7 +193,9 @@ func (w *writer) upload(p *pending, o *wal.Object) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.stored = true
-	w.timing.observe(time.Since(p.sealed))
+	now := time.Now()
+	w.timing.observe(now.Sub(p.sealed))
+	w.admission.window.observe(p.size, now.Sub(p.sealed), w.interval(), now)
 	signal(w.stored)
 }
 
@@ -250,10 +287,21 @@ func (w *writer) setLimit(limit int64) {
 	w.updateCapacity()
 }
 
+// checkpointsBehind reports whether producers must wait for checkpoints. The caller holds mu.
+func (w *writer) checkpointsBehind() bool { return w.head.bytes+w.memory >= w.limit }
+
 // updateCapacity blocks or resumes waitForCapacity. Nothing waits during a stall, so that
 // producers get its error. The caller holds mu.
 func (w *writer) updateCapacity() {
-	full := w.head.bytes+w.memory >= w.limit || w.memory >= w.session.store.o.bufferBytes()
+	buffers := w.session.store.o.bufferBytes()
+	behind := w.checkpointsBehind()
+	if !behind {
+		w.overdraft = 0
+	}
+	// Admission holds the busy tenants back, so the quiet ones can go on for a while.
+	tolerated := w.admission.queue.Shared() && w.overdraft < buffers/8
+	awaitsCheckpoints := behind && !tolerated
+	full := awaitsCheckpoints || w.memory >= buffers
 	switch block := full && !w.stalled.Load(); {
 	case block && w.blocked == nil:
 		w.blocked = make(chan struct{})
@@ -261,6 +309,7 @@ func (w *writer) updateCapacity() {
 		close(w.blocked)
 		w.blocked = nil
 	}
+	w.admitWaiting()
 }
 
 // waitForCapacity does not check again after waking, so no caller starves. Each exceeds

@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/fault"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object"
+	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -42,7 +43,8 @@ type node struct {
 	*brokertest.Broker
 	host   *host
 	etcd   *kvtest.Faulty
-	doomed atomic.Bool // it is killed before it stores another segment
+	link   objecttest.Link // to the bucket
+	doomed atomic.Bool     // it is killed before it stores another segment
 }
 
 func startCluster(t *testing.T, settings []string) *cluster {
@@ -78,7 +80,7 @@ func (c *cluster) startBroker(id int) *node {
 	c.must(err)
 	c.started++
 	n := &node{host: c.network.newHost(), etcd: kvtest.NewFaulty(c.etcd)}
-	bucket := c.store.Client(NewDelays(*seed, 2*c.started), n.reachBucket)
+	n.link.Bucket = c.store.Client(NewDelays(*seed, 2*c.started), n.reachBucket)
 	etcdDelays := NewDelays(*seed, 2*c.started+1)
 	n.etcd.SetHook(func(kvtest.Call) fault.Fault { return fault.Fault{Delay: etcdDelays.Etcd()} })
 	c.Cleanup(n.host.kill)
@@ -87,7 +89,7 @@ func (c *cluster) startBroker(id int) *node {
 		*cfg = loaded.Broker
 		cfg.HTTP.Listen = ""
 		cfg.Storage.FS = vfs.Memory()
-		cfg.Cluster.KV, cfg.Cluster.Bucket = n.etcd, bucket
+		cfg.Cluster.KV, cfg.Cluster.Bucket = n.etcd, &n.link
 		cfg.Network.Bind, cfg.Cluster.Dial = n.host.listen, n.host.dial
 	})
 	return n

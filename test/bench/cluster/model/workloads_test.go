@@ -55,6 +55,8 @@ var workloads = []struct {
 	{"batches-12", smallBatches(12), nil, figures{rate: 13}},
 	{"batches-12-auto", smallBatches(12), auto, nil},
 	{"cold-read", coldRead, nil, figures{rate: 220}},
+	{"neighbor", neighbor(0, 20*time.Second), nil, nil},
+	{"neighbor-link", neighbor(40e6, time.Minute), nil, nil},
 }
 
 // TestWorkloads is a test because a benchmark cannot run in virtual time. It prints the
@@ -247,4 +249,39 @@ func coldRead(c *cluster) result {
 		left -= fetches.NumRecords()
 	}
 	return result{figures: figures{rate: records * bulkRecord / 1e6 / time.Since(start).Seconds()}}
+}
+
+// neighbor measures the latency of a quiet producer, and the rate of eight others that keep 40 MB in
+// flight to the same broker. link is that broker's bytes per second to the bucket, or 0 for no limit.
+func neighbor(link float64, length time.Duration) func(*cluster) result {
+	return func(c *cluster) result {
+		for _, n := range c.nodes {
+			n.link.SetSpeed(link)
+		}
+		c.createTopic("shared", 1)
+		l := c.newLoad()
+		l.produce("shared", 1, smallRecord, 20*time.Millisecond)
+		var acknowledged atomic.Int64
+		value := make([]byte, 990_000)
+		for range 8 {
+			client := c.client(kgo.ClientID("neighbor"))
+			for range 5 {
+				l.workers.Go(func() {
+					for l.running.Err() == nil {
+						c.must(client.ProduceSync(c.Context(), &kgo.Record{Topic: "shared", Value: value}).FirstErr())
+						acknowledged.Add(int64(len(value)))
+					}
+				})
+			}
+		}
+		time.Sleep(10 * time.Second)
+		var bytes int64
+		r := l.measure(func() {
+			acknowledged.Store(0)
+			time.Sleep(length)
+			bytes = acknowledged.Load()
+		})
+		r.figures[rate] = float64(bytes) / 1e6 / length.Seconds()
+		return r
+	}
 }
