@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -40,25 +41,43 @@ func (c *call) planTenants(m *metadata.Image, r configResource, ops []configOp) 
 	if err != nil {
 		return stored.Edit{}, nil, err
 	}
-	edit, err := m.Tenants().Edit(values)
-	// Tools that read all configs of a broker write them back, so unchanged ones are accepted.
-	if r.name != "" && (err != nil || !edit.IsEmpty()) {
-		err = stored.Invalid(kafka.TruncateName(ops[0].Name), "configs that begin with %q apply to all brokers (use --entity-default instead of a broker ID)",
-			stored.ConfigPrefix)
+	if r.name != "" {
+		// Tools that read all configs of a broker write them back, so unchanged ones are accepted.
+		if edit, err := m.Tenants().Edit(values); err != nil || !edit.IsEmpty() {
+			return stored.Edit{}, nil, stored.Invalid(kafka.TruncateName(ops[0].Name),
+				"configs that begin with %q apply to all brokers (use --entity-default instead of a broker ID)", stored.ConfigPrefix)
+		}
 	}
+	edit, changes, err := c.h.editTenants(m, values, c.now, c.authorizeTenantEdit)
 	if err != nil {
 		return stored.Edit{}, nil, err
-	}
-	for _, change := range edit.Changes {
-		if err := c.checkTenantChange(change); err != nil {
-			return stored.Edit{}, nil, err
-		}
 	}
 	if t := edit.Next.OfUser(c.principal().Name); t != nil && t.Names != nil {
 		return stored.Edit{}, nil, stored.Invalid(stored.ConfigName(t.Name, stored.KeyUsers),
 			"this would put %s itself into the namespace, where it could not undo the change (use another login)", c.principal())
 	}
-	changes, err := m.PlanTenants(edit, c.now.UnixMilli())
+	return edit, changes, nil
+}
+
+// editTenants validates new values for the tenants of m, and returns the changes that store them.
+// authorize is nil if the caller's rights are checked already. It runs before the checks whose
+// errors name users, ACLs or pools.
+func (h *Handlers) editTenants(m *metadata.Image, values map[string]*string, now time.Time,
+	authorize func(stored.Edit) error,
+) (stored.Edit, []metadata.Change, error) {
+	edit, err := m.Tenants().Edit(values)
+	if err == nil && authorize != nil {
+		err = authorize(edit)
+	}
+	if err != nil {
+		return stored.Edit{}, nil, err
+	}
+	for _, change := range edit.Changes {
+		if err := h.checkTenantSettings(change); err != nil {
+			return stored.Edit{}, nil, err
+		}
+	}
+	changes, err := m.PlanTenants(edit, now.UnixMilli())
 	return edit, changes, err
 }
 
@@ -90,14 +109,16 @@ func tenantValues(tenants *stored.Set, ops []configOp) (map[string]*string, erro
 	return values, nil
 }
 
-// checkTenantChange applies the rules that depend on the client and on this broker's settings.
-func (c *call) checkTenantChange(change stored.Change) error {
-	if key := stored.ChangedAccess(change.Old, change.Next); key != "" && !c.isAuthorized(kafka.OpAlter, kafka.Cluster) {
-		c.logDenial(kafka.OpAlter, kafka.Cluster)
-		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s grants access, so changing it needs Alter on the cluster, which %s does not have",
-			stored.ConfigName(change.Name, key), c.principal())
+// authorizeTenantEdit requires Alter on the cluster for the keys that grant access.
+func (c *call) authorizeTenantEdit(edit stored.Edit) error {
+	for _, change := range edit.Changes {
+		if key := stored.ChangedAccess(change.Old, change.Next); key != "" && !c.isAuthorized(kafka.OpAlter, kafka.Cluster) {
+			c.logDenial(kafka.OpAlter, kafka.Cluster)
+			return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s grants access, so changing it needs Alter on the cluster, which %s does not have",
+				stored.ConfigName(change.Name, key), c.principal())
+		}
 	}
-	return c.h.checkTenantSettings(change)
+	return nil
 }
 
 // checkTenantSettings applies the rules that depend on this broker's settings and files.

@@ -70,16 +70,7 @@ func (h *Handlers) planFileTenants(m *metadata.Image, updates tenantfile.Updates
 			return stored.Edit{}, nil, tenantfile.ErrOutdated
 		}
 	}
-	edit, err := m.Tenants().Edit(updates.Values())
-	if err != nil {
-		return edit, nil, err
-	}
-	for _, change := range edit.Changes {
-		if err := h.checkTenantSettings(change); err != nil {
-			return edit, nil, err
-		}
-	}
-	changes, err := m.PlanTenants(edit, time.Now().UnixMilli())
+	edit, changes, err := h.editTenants(m, updates.Values(), time.Now(), nil)
 	if err != nil {
 		return edit, nil, err
 	}
@@ -109,7 +100,7 @@ func obstacleIn(effects []tenantplan.Effect) error {
 	for _, e := range effects {
 		// The command stops only for a user who is connected. But none is at startup, and a retry
 		// would succeed while a producer reconnects.
-		diverts := e.Kind == tenantplan.Redirect && e.Of == tenantplan.OfTopic && strings.Contains(e.Operations, "write")
+		diverts := e.DivertsRecords()
 		takesOver := e.Flag != "" && !e.Declared
 		if diverts {
 			e.Flag = tenantplan.FlagRedirect

@@ -92,11 +92,7 @@ func (c *call) planSelfService(d *metadata.Draft, e configEdit) (configChange, e
 	if err != nil {
 		return configChange{}, err
 	}
-	edit, err := d.Tenants().Edit(values)
-	if err != nil {
-		return configChange{}, err
-	}
-	changes, err := d.PlanTenants(edit, c.now.UnixMilli())
+	edit, changes, err := c.h.editTenants(&d.Image, values, c.now, nil)
 	if err != nil {
 		return configChange{}, err
 	}

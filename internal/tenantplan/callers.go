@@ -3,7 +3,6 @@ package tenantplan
 import (
 	"net/netip"
 	"slices"
-	"strings"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
@@ -142,8 +141,7 @@ func (p *planner) record(u *user, found, others []finding, login string) {
 			e = p.limited(*e, f.hosts, "")
 		}
 		e.Users.add(u.name)
-		divertsRecords := e.Kind == Redirect && e.Of == OfTopic && strings.Contains(e.Operations, word(kafka.OpWrite))
-		if divertsRecords && f.connected {
+		if e.DivertsRecords() && f.connected {
 			e.Flag = FlagRedirect
 			e.Connected.add(u.name)
 		}

@@ -89,6 +89,16 @@ func (e Effect) IsAboutData() bool {
 	return e.Of == OfTopic || e.Of == OfGroup || e.Of == OfTransactionalID
 }
 
+// Includes reports whether op is among the Operations.
+func (e Effect) Includes(op kafka.Operation) bool {
+	return e.Operations == "all" || slices.Contains(strings.Split(e.Operations, ","), word(op))
+}
+
+// DivertsRecords reports whether what Users produce would go to another topic.
+func (e Effect) DivertsRecords() bool {
+	return e.Kind == Redirect && e.Of == OfTopic && e.Includes(kafka.OpWrite)
+}
+
 // String returns the effect as a sentence, which summarizes long lists.
 func (e Effect) String() string { return e.sentence("would") }
 
