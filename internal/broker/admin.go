@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"kaasd/internal/admin"
@@ -51,31 +50,13 @@ func (b *Broker) alive() error {
 }
 
 func (b *Broker) checks() []admin.Check {
-	credentials := admin.Check{Name: "credentials", OK: true, Advisory: true}
-	if s := b.credentials.Status(); s.Error != "" {
-		credentials.OK, credentials.Detail = false, s.Error
-	}
-	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck(), credentials}
+	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck()}
+	all = append(all, b.fileChecks()...)
 	if b.cfg.Cluster.Enabled() {
 		all = append(all, b.clusterCheck())
 	}
 	if len(b.validators) > 0 {
 		all = append(all, b.oauthCheck())
-	}
-	if b.certificates != nil {
-		reloadErr := b.certificates.Status().Error
-		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
-	}
-	if b.webConfig != nil {
-		reloadErr := b.webConfig.Status().Error
-		all = append(all, admin.Check{Name: "http config", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
-	}
-	if p := b.policyStatus(); p != nil {
-		first, _, _ := strings.Cut(p.Error, "\n")
-		all = append(all, admin.Check{Name: "quota policy", OK: p.Error == "", Advisory: true, Detail: first})
-	}
-	if s := b.tenantFileStatus(); s != nil {
-		all = append(all, tenantFileCheck(s))
 	}
 	return all
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
-	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/metadata"
@@ -137,14 +137,9 @@ func (b *Broker) watchAuthorizer(ctx context.Context) error {
 	}
 }
 
-// runQuotas runs the enforcer and reloads its policy until ctx is canceled.
-func (b *Broker) runQuotas(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return b.quotas.Run(ctx) })
-	if b.policy != nil {
-		g.Go(func() error { return b.policy.Run(ctx) })
-	}
-	return g.Wait()
+func (b *Broker) policyProblem() string {
+	first, _, _ := strings.Cut(b.policyStatus().Error, "\n")
+	return first
 }
 
 // policyStatus returns nil without a policy file.

@@ -85,10 +85,9 @@ func (b *Broker) services() []service {
 	return slices.Concat(b.tenantFileService(), first, b.controlService(), []service{
 		{"server", b.server.Run},
 		{"fetch sessions", b.handlers.ExpireFetchSessions},
-		{"credentials", b.credentials.Run},
-		{"quotas", b.runQuotas},
+	}, b.fileServices(), []service{
+		{"quotas", b.quotas.Run},
 		{"stored tenants", b.watchAuthorizer},
-		{"certificates", b.watchCertificates},
 		{"tokens", b.runTokens},
 		{"transactions", b.transactions.Run},
 		{"groups", b.groups.Run},
@@ -118,15 +117,6 @@ func (b *Broker) serve(ctx context.Context) error {
 	}
 	b.log.Error("broker component stopped unexpectedly", zap.String("room", failed.name), zap.Error(failed.err))
 	return failed
-}
-
-// watchCertificates reloads the certificates, if any, until ctx is canceled.
-func (b *Broker) watchCertificates(ctx context.Context) error {
-	if b.certificates == nil {
-		<-ctx.Done()
-		return nil
-	}
-	return b.certificates.Run(ctx)
 }
 
 var errStopTimeout = errors.New("shutdown did not complete within shutdown.timeout")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"kaasd/internal/admin"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
@@ -61,18 +60,15 @@ func (b *Broker) tenantFileStatus() *tenantfile.Status {
 	return new(b.tenantApplier.Status())
 }
 
-// tenantFileCheck names no tenant, because probes need no login.
-func tenantFileCheck(s *tenantfile.Status) admin.Check {
-	c := admin.Check{Name: "tenant file", Advisory: true}
-	switch {
+// tenantFileProblem names no tenant, because probes need no login.
+func (b *Broker) tenantFileProblem() string {
+	switch s := b.tenantApplier.Status(); {
 	case s.Error != "":
-		c.Detail = "not reloaded (see kaasd tenant list)"
+		return "not reloaded (see kaasd tenant list)"
 	case len(s.Pending) > 0:
-		c.Detail = fmt.Sprintf("%d pending (see kaasd tenant list)", len(s.Pending))
-	default:
-		c.OK = true
+		return fmt.Sprintf("%d pending (see kaasd tenant list)", len(s.Pending))
 	}
-	return c
+	return ""
 }
 
 // tenantFilePeers is the part of a tenantfile.Broker that differs in a cluster.

@@ -21,10 +21,11 @@ export const banner = (tone, title, text) => h("p", { class: `banner ${tone}` },
  * @param {Status} status
  * @returns {(WatchedFile & {kind: string})[]}
  */
-export function watchedFiles({ credentials, policy, certificates, http_config }) {
+export function watchedFiles({ credentials, policy, tenants_file, certificates, http_config }) {
   const files = {
     Credentials: credentials.file && { ...credentials, in_force_since: credentials.last_good },
     "Quota policy": policy,
+    Tenant: tenants_file,
     Certificate: certificates,
     "HTTP config": http_config,
   };

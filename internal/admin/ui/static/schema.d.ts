@@ -184,6 +184,7 @@ export interface Status {
   data: { dir: string; size_bytes: number; disk?: Record<"total_bytes" | "free_bytes" | "reserve_bytes", number> };
   credentials: { file: string; last_good: string | null; error: string };
   policy?: WatchedFile;
+  tenants_file?: WatchedFile;
   certificates?: WatchedFile;
   http_config?: WatchedFile;
   counts: { topics: number; partitions: number; quotas: number; inactive_quotas?: number };
