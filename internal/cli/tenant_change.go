@@ -75,6 +75,7 @@ func (t *tenantChange) create(c *cobra.Command, args []string) error {
 	if err != nil {
 		return exit.Wrap(exit.Usage, err)
 	}
+	t.warnAboutTypos(tenant, keys)
 	if tenantadmin.PasswordAdmin(tenant) == "" && t.fileFlags.wanted() {
 		return exit.Usagef("--client-properties needs an admin who logs in (name a member with --admins)")
 	}
@@ -189,6 +190,7 @@ func (t *tenantChange) set(c *cobra.Command, args []string) error {
 		if err != nil {
 			return exit.Wrap(exit.Usage, err)
 		}
+		t.warnAboutTypos(next, keys)
 		return t.applyChanges(c.Context(), cluster, []tenantadmin.Change{{Old: old, New: next}})
 	})
 }
@@ -250,7 +252,7 @@ func (a *app) readTenants(path string) ([]*stored.Tenant, error) {
 	if err != nil {
 		return nil, err
 	}
-	tenants, err := tenantfile.Parse(text)
+	tenants, err := tenantfile.ParseAndWarn(text, func(warning string) { a.note("warning: %s: %s", path, warning) })
 	return tenants, textfile.WithPath(path, err)
 }
 

@@ -164,6 +164,10 @@ func TestConfigValidateChecksTheTenantFile(t *testing.T) {
 	}{
 		{"name: a", authorizer, exit.OK, "valid"},
 		{"name: a, produce: fast", authorizer, exit.Input, ":3: produce"},
+		{"name: a, imports: ", authorizer, exit.Input, "write []"},
+		{"name: a, restricted: ", authorizer, exit.Input, "write []"},
+		{"name: a, protected: ", authorizer, exit.Input, "write []"},
+		{"name: a, self_service: ", authorizer, exit.Input, "write false"},
 		{"name: a", "--quota-model=kafka", exit.Input, "needs an authorizer"},
 		{"name: a", "--allow-everyone-if-no-acl-found=true", exit.Usage, "conflicts with allow.everyone"},
 	} {
@@ -183,6 +187,35 @@ func TestTenantFileIsRecognizedInPlaceOfTheSettings(t *testing.T) {
 		code, _, stderr := run(nil, "config", "validate", writeFile(t, text))
 		if code != exit.Input || !strings.Contains(stderr, "--tenants-file") {
 			t.Errorf("%q: got exit %d and %s, want advice to use --tenants-file", text, code, stderr)
+		}
+	}
+}
+
+func TestLikelyTyposInTenantsGetAWarning(t *testing.T) {
+	t.Parallel()
+	b := startDeclaring(t, "name: shop")
+	for _, tt := range []struct{ key, value, want string }{
+		{"produce", "100Mb", "bytes, not bits"},
+		{"max_connections", "2.000", "write 2000"},
+		{"users", "[shop, \u201ckim\u201d]", "typographic quotes"},
+		{"users", "[shop, shop.a shop.b]", "write shop.a,shop.b"},
+		{"restricted", "[shop.a shop.b]", "write shop.a,shop.b"},
+		{"admins", "[shop.a shop]", "write shop.a,shop"},
+		{"restricted", "[shop.Kim Lee]", ""},
+		{"users", "[shop, CN=Kim Lee]", ""},
+	} {
+		file := writeFile(t, tenantsOf("name: shop, "+tt.key+": "+tt.value))
+		login := []string{"--dry-run", "--bootstrap-server", b.address, "--command-config", filepath.Join(b.dir, "admin.properties")}
+		for _, args := range [][]string{
+			{"config", "validate", "--authorizer-class-name=acl", "--tenants-file", file},
+			append([]string{"tenant", "apply", file}, login...),
+			append([]string{"tenant", "set", "shop", tt.key + "=" + tt.value}, login...),
+		} {
+			code, _, stderr := run(nil, args...)
+			warns := strings.Contains(stderr, tt.key+": ")
+			if code != exit.OK || warns != (tt.want != "") || !strings.Contains(stderr, tt.want) {
+				t.Errorf("%s with %s: got exit %d and %s, want 0 and %q", args[1], tt.value, code, stderr, tt.want)
+			}
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/textfile"
 )
 
@@ -92,10 +93,13 @@ func (a *app) tenantKeys(c *cobra.Command, args []string) (map[string]string, er
 		if value == "" && key.Name != stored.KeyAdmins && key.Name != stored.KeyPrefix {
 			return nil, exit.Usagef("%s must not be empty (kaasd tenant set --unset removes a key)", key.Name)
 		}
-		if key.Name == "produce" || key.Name == "fetch" {
-			a.noteBits(value)
-		}
 		keys[key.Name] = value
 	}
 	return keys, nil
+}
+
+func (a *app) warnAboutTypos(t *stored.Tenant, given map[string]string) {
+	for _, warning := range tenantfile.Typos(t, given) {
+		a.note("warning: %s", warning)
+	}
 }

@@ -130,7 +130,7 @@ func value[T any](n node, parse func(string) (T, error), fallback T) T {
 
 // number is value for a number. After a problem it returns 1, so that the key counts as set.
 func number[T int64 | float64](n node, parse func(string) (T, error)) T {
-	n.checkNumber()
+	textfile.CheckNumber(n.Node, n.warn)
 	return value(n, parse, 1)
 }
 

@@ -115,7 +115,7 @@ func (p *parser) pool(n node) {
 			if pool.Name, _ = v.text(); len(pool.Name) > MaxName {
 				v.fail("longer than %d bytes", MaxName)
 			}
-			v.checkName()
+			textfile.CheckName(v.Node, v.warn)
 			p.requireUnique(v, pool.Name)
 		},
 		"topics": func(v node) {
@@ -125,7 +125,7 @@ func (p *parser) pool(n node) {
 	for _, key := range tenant.LimitKeys {
 		known[key.Name] = func(v node) {
 			if key.IsNumber {
-				v.checkNumber()
+				textfile.CheckNumber(v.Node, v.warn)
 			}
 			if err := key.Set(&pool.Limits, v.Value); err != nil {
 				v.fail("%v", err)
@@ -197,10 +197,10 @@ func requireSelector(n node, s *Selector, known fields) bool {
 }
 
 func patterns(n node, maxLength int) (all []Pattern) {
-	n.checkSplitName()
+	textfile.CheckSplitName(n.Node, n.warn)
 	n.nonEmptyList(func(v node) {
 		text, _ := v.text()
-		v.checkName()
+		textfile.CheckName(v.Node, v.warn)
 		switch prefix, _ := Pattern(text).Prefix(); {
 		case strings.Contains(prefix, "*"):
 			v.fail(`"*" is allowed only at the end`)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
 )
 
 // quota reads one entry of the quotas list.
@@ -57,7 +58,7 @@ func (p *parser) quota(n node) {
 func namedComponent(component *kafka.EntityName) func(node) {
 	return func(v node) {
 		name, _ := v.text()
-		v.checkName()
+		textfile.CheckName(v.Node, v.warn)
 		if strings.HasSuffix(name, "*") {
 			v.fail("quotas do not support prefixes written with * (use client_id_prefix, a pool or a default)")
 		}
@@ -68,7 +69,7 @@ func namedComponent(component *kafka.EntityName) func(node) {
 func prefixComponent(component *kafka.EntityName) func(node) {
 	return func(v node) {
 		prefix, _ := v.text()
-		v.checkName()
+		textfile.CheckName(v.Node, v.warn)
 		if strings.HasSuffix(prefix, "*") {
 			v.fail("write the prefix without *")
 		}

@@ -74,6 +74,14 @@ type Key struct {
 	check func(t *Tenant, value string) error
 }
 
+// Off returns what a file writes to turn off a key with KeptIfOmitted.
+func (k Key) Off() string {
+	if k.IsBool {
+		return "false"
+	}
+	return "[]"
+}
+
 // Keys lists the keys of a tenant, in the order in which to show them.
 var Keys = append([]Key{
 	{

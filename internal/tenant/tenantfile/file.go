@@ -84,7 +84,12 @@ func YAML(tenants []*stored.Tenant) (string, error) {
 // Parse parses decoded YAML or JSON in the form of Document. An error names the line, or the
 // kind of file that the text is instead.
 func Parse(text []byte) ([]*stored.Tenant, error) {
-	tenants, err := parse(text)
+	return ParseAndWarn(text, func(string) {})
+}
+
+// ParseAndWarn is Parse, and reports the likely typos of a valid file.
+func ParseAndWarn(text []byte, warn func(string)) ([]*stored.Tenant, error) {
+	tenants, err := parse(text, warn)
 	switch {
 	case err == nil || tenantsKey.Match(text):
 		return tenants, err
@@ -107,7 +112,7 @@ func isPolicy(text []byte) bool {
 	return policyKey.Match(text) && versionKey.Match(text) && !otherFileKey.Match(text)
 }
 
-func parse(text []byte) ([]*stored.Tenant, error) {
+func parse(text []byte, warn func(string)) ([]*stored.Tenant, error) {
 	root, err := textfile.ParseYAML(text, maxFileValues)
 	if err != nil {
 		return nil, err
@@ -133,8 +138,17 @@ func parse(text []byte) ([]*stored.Tenant, error) {
 	}
 	var tenants []*stored.Tenant
 	lines := map[string]int{}
+	known := []string{"name"}
+	for _, key := range stored.Keys {
+		known = append(known, key.Name)
+	}
+	var warnings []string
 	for _, entry := range list.Content {
-		t, err := parseEntry(entry, build)
+		values, err := fields(entry, known)
+		if err != nil {
+			return nil, err
+		}
+		t, err := parseEntry(entry, known, values, build)
 		if err != nil {
 			return nil, err
 		}
@@ -143,6 +157,11 @@ func parse(text []byte) ([]*stored.Tenant, error) {
 		}
 		lines[t.Name] = entry.Line
 		tenants = append(tenants, t)
+		warnings = append(warnings, typosOfEntry(t, values)...)
+		warnings = warnings[:min(len(warnings), maxWarnings)]
+	}
+	for _, warning := range warnings {
+		warn(warning)
 	}
 	return tenants, nil
 }
@@ -190,15 +209,9 @@ func fields(n *yaml.Node, known []string) (map[string]*yaml.Node, error) {
 	return values, nil
 }
 
-func parseEntry(entry *yaml.Node, build func(string, map[string]string) (*stored.Tenant, error)) (*stored.Tenant, error) {
-	known := []string{"name"}
-	for _, key := range stored.Keys {
-		known = append(known, key.Name)
-	}
-	values, err := fields(entry, known)
-	if err != nil {
-		return nil, err
-	}
+func parseEntry(entry *yaml.Node, known []string, values map[string]*yaml.Node,
+	build func(string, map[string]string) (*stored.Tenant, error),
+) (t *stored.Tenant, err error) {
 	keys := map[string]string{}
 	for _, name := range known {
 		if values[name] == nil {
@@ -214,7 +227,7 @@ func parseEntry(entry *yaml.Node, build func(string, map[string]string) (*stored
 		return nil, errorAt(entry, "the tenant has no name")
 	}
 	delete(keys, "name")
-	t, err := build(name, keys)
+	t, err = build(name, keys)
 	if err == nil {
 		return t, nil
 	}
@@ -231,12 +244,15 @@ func parseEntry(entry *yaml.Node, build func(string, map[string]string) (*stored
 // valueText returns a value as it was written, and a list separated by commas.
 func valueText(name string, n *yaml.Node) (string, error) {
 	items := []*yaml.Node{n}
-	if key, _ := stored.FindKey(stored.Keys, name); key.IsList && n.Kind == yaml.SequenceNode {
+	key, _ := stored.FindKey(stored.Keys, name)
+	if key.IsList && n.Kind == yaml.SequenceNode {
 		items = n.Content
 	}
 	var texts []string
 	for _, item := range items {
 		switch {
+		case textfile.IsNull(item) && key.KeptIfOmitted:
+			return "", errorAt(item, "%s has no value (write %s to turn it off; if you omit the key, it stays)", name, key.Off())
 		case textfile.IsNull(item):
 			return "", errorAt(item, "%s has no value (omit the key to remove it)", name)
 		case item.Kind != yaml.ScalarNode:

@@ -40,6 +40,7 @@ type Source struct {
 type version struct {
 	tenants  map[string]*stored.Tenant
 	checksum string // of the keys, so that comments and layout do not count
+	warnings []string
 }
 
 // Open reads the file. The error names it.
@@ -71,6 +72,9 @@ func (s *Source) load(a watch.Attempt) (changed bool, detail string, err error) 
 	s.active.Store(next)
 	s.log.Info("tenant file loaded", zap.String("file", s.opts.Path), zap.String("trigger", string(a.Trigger)),
 		zap.Int("tenants", len(next.tenants)))
+	for _, warning := range next.warnings {
+		s.log.Warn(warning, zap.String("file", s.opts.Path))
+	}
 	return true, "", nil
 }
 
@@ -91,11 +95,11 @@ func (o Options) parse(data []byte) (*version, error) {
 		return nil, fmt.Errorf("reading the file needs about %d MiB, more than half of memory.limit "+
 			"(shorten the file, or raise memory.limit)", needed>>20)
 	}
-	tenants, err := Parse(text)
+	v := &version{tenants: map[string]*stored.Tenant{}}
+	tenants, err := ParseAndWarn(text, func(warning string) { v.warnings = append(v.warnings, warning) })
 	if err != nil {
 		return nil, err
 	}
-	v := &version{tenants: map[string]*stored.Tenant{}}
 	for _, t := range tenants {
 		if t.NeedsAuthorizer() && !o.HasAuthorizer {
 			return nil, fmt.Errorf("tenant %s needs an authorizer, because without one every client may do everything "+

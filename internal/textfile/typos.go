@@ -1,4 +1,4 @@
-package policy
+package textfile
 
 import (
 	"regexp"
@@ -6,8 +6,6 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
-
-	"kaasd/internal/textfile"
 )
 
 var (
@@ -19,36 +17,39 @@ var (
 	nameAttribute = regexp.MustCompile(`^(?i:CN|OU|O|L|ST|C|DC|UID|STREET|EMAILADDRESS)=`)
 )
 
-// checkNumber warns if a number, rate or size may not mean what was typed.
-func (n node) checkNumber() {
+// Warnf reports a value that is valid, but probably a mistake.
+type Warnf func(format string, args ...any)
+
+// CheckNumber warns if a number, rate or size may not mean what was typed.
+func CheckNumber(n *yaml.Node, warn Warnf) {
 	if bitUnit.MatchString(n.Value) {
-		n.warn("%q is read as bytes, not bits (write B for bytes; divide bits by 8)", n.Value)
+		warn("%q is read as bytes, not bits (write B for bytes; divide bits by 8)", n.Value)
 	}
 	if groupedDigits.MatchString(n.Value) {
-		n.warn("the dot in %q is read as a decimal point (for thousands, write %s)", n.Value, strings.Replace(n.Value, ".", "", 1))
+		warn("the dot in %q is read as a decimal point (for thousands, write %s)", n.Value, strings.Replace(n.Value, ".", "", 1))
 	}
 }
 
-// checkName warns about characters that were probably not meant to be part of a name.
-func (n node) checkName() {
+// CheckName warns about characters that were probably not meant to be part of a name.
+func CheckName(n *yaml.Node, warn Warnf) {
 	const quotes = "\u2018\u2019\u201a\u201c\u201d\u201e\u00ab\u00bb"
 	invisible := func(r rune) bool { return !unicode.IsPrint(r) }
 	unquoted := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
 	switch name := n.Value; {
-	case textfile.JoinsItems(n.Node):
-		n.warn("%q %s", name, textfile.JoinedItemsHint)
+	case JoinsItems(n):
+		warn("%q %s", name, JoinedItemsHint)
 	case strings.Trim(name, quotes) != name:
-		n.warn(`the typographic quotes are part of the name %+q (use " instead)`, name)
+		warn(`the typographic quotes are part of the name %+q (use " instead)`, name)
 	case strings.ContainsFunc(name, invisible) || strings.TrimSpace(name) != name:
-		n.warn("the name %+q includes a space or an invisible character (type it again)", name)
+		warn("the name %+q includes a space or an invisible character (type it again)", name)
 	case unquoted && strings.ContainsAny(name, ",;") && !nameAttribute.MatchString(name):
-		n.warn("%q is one name (write each name as its own entry, or quote it)", name)
+		warn("%q is one name (write each name as its own entry, or quote it)", name)
 	}
 }
 
-// checkSplitName warns if the commas of an unquoted distinguished name have split it into
+// CheckSplitName warns if the commas of an unquoted distinguished name have split it into
 // several entries of a list.
-func (n node) checkSplitName() {
+func CheckSplitName(n *yaml.Node, warn Warnf) {
 	var parts []string
 	for _, item := range n.Content {
 		if item.Style == 0 && nameAttribute.MatchString(item.Value) {
@@ -56,6 +57,6 @@ func (n node) checkSplitName() {
 		}
 	}
 	if n.Style&yaml.FlowStyle != 0 && len(parts) > 1 {
-		n.warn("the commas make %d names (for one certificate name, write %q)", len(parts), strings.Join(parts, ","))
+		warn("the commas make %d names (for one certificate name, write %q)", len(parts), strings.Join(parts, ","))
 	}
 }
