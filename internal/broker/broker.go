@@ -67,6 +67,7 @@ type Broker struct {
 	policySources policySources
 	tenantFile    *tenantfile.Source  // nil without tenants.file
 	tenantApplier *tenantfile.Applier // nil without tenants.file
+	wideACLs      atomic.Value        // the last text of warnAboutWideACLs
 	handlers      *handlers.Handlers
 	server        *server.Server
 	admin         *admin.Server

@@ -1,6 +1,9 @@
 package broker
 
 import (
+	"fmt"
+	"slices"
+
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
@@ -15,6 +18,11 @@ func (b *Broker) applyFileACLs(file *credstore.Snapshot) {
 	if a, ok := b.handlers.Authorizer.(*auth.Standard); ok {
 		a.UseFile(auth.NewIndex(file.ACLs))
 		b.warnAboutVoidACLs(file.ACLs, nil, b.metadata.Image().Tenants())
+		b.warnAboutWideACLs(file.ACLs, b.metadata.Image().Tenants())
+		if b.tenantFile != nil {
+			b.warnAboutWideACLs(file.ACLs, b.tenantFile.Tenants())
+			b.tenantApplier.TenantsChanged() // a corrected rule can finish a pending entry
+		}
 	} else if len(file.ACLs) > 0 {
 		b.log.Warn("credentials: ACLs are not enforced, so every user may do everything (set authorizer.class.name=acl)",
 			zap.Int("count", len(file.ACLs)), zap.Stringer("first", file.ACLs[0]))
@@ -25,6 +33,7 @@ func (b *Broker) applyFileACLs(file *credstore.Snapshot) {
 func (b *Broker) recheckFileACLs(old, next *metadata.Image) {
 	if !old.Tenants().SameExceptTeamKeys(next.Tenants()) {
 		b.warnAboutVoidACLs(b.handlers.Credentials().ACLs, old.Tenants(), next.Tenants())
+		b.warnAboutWideACLs(b.handlers.Credentials().ACLs, next.Tenants())
 	}
 }
 
@@ -46,5 +55,31 @@ func (b *Broker) warnAboutVoidACLs(acls []kafka.ACL, old, next *stored.Set) {
 	if count > 0 {
 		b.log.Warn("credentials: ACLs have no effect, because they name something outside their user's namespace",
 			zap.Int("count", count), zap.Stringer("first", first), zap.String("reason", next.WhyVoid(first)))
+	}
+}
+
+// warnAboutWideACLs logs the ACLs that only their users' namespaces keep from other tenants.
+// Both files and the stored tenants call for it, so it skips a repetition of its last warning.
+func (b *Broker) warnAboutWideACLs(acls []kafka.ACL, tenants *stored.Set) {
+	const maxLines = 20
+	var reasons []string
+	for _, a := range acls {
+		if why := tenants.WhyTooWide(a); why != "" {
+			reasons = append(reasons, why)
+		}
+	}
+	reasons = slices.Compact(reasons) // a rule has one ACL for each operation
+	if len(reasons) == 0 {
+		return
+	}
+	shown := reasons[:min(len(reasons), maxLines)]
+	text := fmt.Sprint(len(reasons), shown)
+	last := b.wideACLs.Swap(text)
+	if last == text {
+		return
+	}
+	for _, why := range shown {
+		b.log.Warn("credentials: a rule reaches other tenants whenever its user is outside its namespace",
+			zap.String("reason", why), zap.Int("count", len(reasons)))
 	}
 }

@@ -64,7 +64,7 @@ type aclTenantNotes struct {
 // noteTenants notes the selected super users, and loads the tenants for further notes.
 func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) aclTenantNotes {
 	n := aclTenantNotes{app: l.app, tenants: stored.NewSet(l.noteSuperUsers(ctx, cluster, selection))}
-	if len(selection.Users()) == 0 {
+	if len(selection.Users()) == 0 && !selection.HasAllUsers() {
 		return n
 	}
 	isOperator := cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs)
@@ -98,7 +98,14 @@ func (n aclTenantNotes) aboutNew(acls []aclrule.ACL) {
 	for _, given := range acls {
 		a, err := n.full(given)
 		user, isUser := strings.CutPrefix(a.Principal, kafka.PrincipalUser+":")
-		if err != nil || !isUser || user == kafka.Wildcard {
+		if err != nil || !isUser {
+			continue
+		}
+		if user == kafka.Wildcard {
+			if auth.BelongsTo(n.own, a) {
+				n.noteOnce(fmt.Sprintf("note: User:* is not only the members of tenant %s: it includes every user outside a namespace, "+
+					"also of other tenants (to allow only members, name each one)", n.own.Name))
+			}
 			continue
 		}
 		t := n.tenants.OfUser(user)

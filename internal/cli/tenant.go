@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -45,6 +47,7 @@ func newTenantList(a *app) *cobra.Command {
 		Args:  noArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+				defer a.noteFileDifferences(c.Context(), cluster, slices.Collect(maps.Keys(tenants))...)
 				defer a.warnAboutTenantFile(c.Context(), cluster)
 				return a.listTenants(tenants)
 			})

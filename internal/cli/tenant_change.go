@@ -261,7 +261,9 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 		return err
 	}
 	keys := []tenantadmin.KeyChange{}
+	var names []string
 	for _, change := range changes {
+		names = append(names, change.New.Name)
 		keys = append(keys, change.Keys()...)
 		t.noteChangedNames(change)
 	}
@@ -269,6 +271,7 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 		defer t.note("not applied: --dry-run")
 	} else if len(keys) > 0 {
 		t.out.applied = "the tenants were changed"
+		defer t.noteFileDifferences(ctx, cluster, names...)
 	}
 	if t.json() {
 		return t.printJSON(map[string]any{"changes": keys, "effects": t.effects, "applied": !t.options.DryRun})

@@ -61,19 +61,17 @@ func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *st
 	for _, warning := range status.Warnings {
 		a.note("warning: the sums are incomplete: %v", warning)
 	}
-	differences, err := tenantadmin.FileDifferences(ctx, cluster, t.Name)
-	if err != nil {
-		a.note("warning: cannot compare the tenant with the tenant file: %v", err)
-	}
+	file := a.compareWithFile(ctx, cluster, t.Name)[t.Name]
 	if a.json() {
 		result := map[string]any{"tenant": tenantfile.Entry(t), "status": status}
-		if differences != nil {
-			result["file_differences"] = differences
+		if file != nil {
+			result["file_differences"] = file.Differences
+			result["not_in_file"] = append([]string{}, file.Kept...)
 		}
 		return a.printJSON(result)
 	}
 	a.printTenantStatus(t, status)
-	a.printFileDifferences(differences)
+	a.printFileDifferences(file)
 	return nil
 }
 

@@ -2,13 +2,14 @@ package cli
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/tenant/tenantfile"
 )
 
 // This file holds what commands say about the brokers' tenants.file, and what finishes its changes.
@@ -32,16 +33,42 @@ func (a *app) warnAboutTenantFile(ctx context.Context, cluster *client.Cluster, 
 	}
 }
 
+func (a *app) compareWithFile(ctx context.Context, cluster *client.Cluster, tenants ...string) map[string]*tenantadmin.FileComparison {
+	all, err := tenantadmin.CompareWithFile(ctx, cluster, tenants...)
+	if err != nil {
+		a.note("warning: cannot compare with the tenant file: %v", err)
+	}
+	return all
+}
+
+// noteFileDifferences names the keys in which the tenants differ from their entries.
+func (a *app) noteFileDifferences(ctx context.Context, cluster *client.Cluster, tenants ...string) {
+	all := a.compareWithFile(ctx, cluster, tenants...)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		var keys []string
+		for _, d := range all[name].Differences {
+			keys = append(keys, d.Key)
+		}
+		if len(keys) > 0 {
+			a.note("note: tenant %s differs from the tenant file in %s (see kaasd tenant describe %[1]s)", name, strings.Join(keys, ", "))
+		}
+	}
+}
+
 // printFileDifferences prints nothing for a tenant that the file does not declare.
-func (a *app) printFileDifferences(differences []tenantfile.Difference) {
-	if differences == nil {
+func (a *app) printFileDifferences(file *tenantadmin.FileComparison) {
+	if file == nil {
 		return
 	}
 	a.printLine("")
-	if len(differences) == 0 {
+	if len(file.Differences)+len(file.Kept) == 0 {
 		a.printLine("its keys are as the tenant file declares them")
 	}
-	for _, d := range differences {
+	for _, name := range file.Kept {
+		key, _ := stored.FindKey(stored.Keys, name)
+		a.printLine("the tenant file does not set %s, so it stays (to turn it off, write %[1]s: %s)", name, key.Off())
+	}
+	for _, d := range file.Differences {
 		if d.InFile == "" {
 			a.printLine("%s differs from the tenant file, which does not set it", d.Key)
 		} else {

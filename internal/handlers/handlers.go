@@ -149,6 +149,8 @@ type Handlers struct {
 	crash func(cause any)
 
 	operatorPlanSlot, adminPlanSlot *semaphore.Weighted // see awaitPlanSlot
+
+	exposures exposures
 }
 
 var _ server.Handler = (*Handlers)(nil)

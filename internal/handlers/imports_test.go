@@ -277,7 +277,7 @@ func TestPlanOfAnImportShowsOnlyWhatIsGranted(t *testing.T) {
 		for _, topic := range []string{"bank.exists", "bank.absent"} {
 			wantStart(t, topic, effects("shop", "@shop.imports=t=bank.orders,"+topic), "0 []")
 		}
-		if got := effects("shop", "@shop.imports="); !strings.Contains(got, "shop.t instead of bank.orders (restart") ||
+		if got := effects("shop", "@shop.imports="); !strings.Contains(got, "shop.t instead of bank.orders (stop its consumers first") ||
 			!strings.Contains(got, "rights on topics that this login may not describe") {
 			t.Errorf("removal: got %s", got)
 		}

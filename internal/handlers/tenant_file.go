@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
@@ -24,9 +25,15 @@ type ClusterPlan func(context.Context, tenantplan.Request) (tenantplan.Plan, err
 
 // StoreFileTenants implements tenantfile.Broker.Store, with the checks of kaasd tenant apply.
 func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates tenantfile.Updates, planOf ClusterPlan) error {
-	edit, _, err := h.planFileTenants(h.Metadata.Image(), updates)
+	m := h.Metadata.Image()
+	edit, _, err := h.planFileTenants(m, updates)
 	if err != nil {
-		return asObstacle(err)
+		// A default that locks a member out is the cause, and its credential only the symptom.
+		return asObstacle(err, updates.Overwrites()...)
+	}
+	review := tenantplan.Review{Edit: edit, ACLs: []*auth.Index{m.ACLIndex()}}
+	if standard, ok := h.Authorizer.(*auth.Standard); ok {
+		review.ACLs = append(review.ACLs, standard.File())
 	}
 	var plan tenantplan.Plan
 	if tenantplan.HasEffects(edit) {
@@ -35,7 +42,7 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 			return err
 		}
 	}
-	if err := obstacleIn(plan.Effects); err != nil {
+	if err := obstacleIn(plan.Effects, review, updates); err != nil {
 		return err
 	}
 	if err := h.checkUnsubscribed(ctx, edit); err != nil {
@@ -52,6 +59,7 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 		return asObstacle(err)
 	}
 	h.auditTenantEdit(edit, []zap.Field{zap.String("file", path)})
+	h.warnAboutEffects(path, plan.Effects, review)
 	audit := watch.NewAudit(h.audit, path)
 	defer audit.Close()
 	for _, e := range plan.Effects {
@@ -86,35 +94,54 @@ func (h *Handlers) planFileTenants(m *metadata.Image, updates tenantfile.Updates
 }
 
 // asObstacle tells a rejected change from a failure to store it.
-func asObstacle(err error) error {
+func asObstacle(err error, reasons ...string) error {
 	if code := kafka.CodeOf(err); code == kafka.InvalidConfig || code == kafka.PolicyViolation {
-		return &tenantfile.Obstacle{Cause: tenantfile.Rejected, Reason: kafka.MessageOf(err)}
+		return &tenantfile.Obstacle{Cause: tenantfile.Rejected, Reason: strings.Join(append(reasons, kafka.MessageOf(err)), "; ")}
 	}
 	return err
 }
 
-// obstacleIn returns an error for the effects that need the operator's consent.
-func obstacleIn(effects []tenantplan.Effect) error {
-	o := &tenantfile.Obstacle{Cause: tenantfile.Takeover}
-	var reasons []string
+// obstacleIn decides whether updates with these effects need the operator's consent.
+func obstacleIn(effects []tenantplan.Effect, review tenantplan.Review, updates tenantfile.Updates) error {
+	o := &tenantfile.Obstacle{Cause: tenantfile.Overwrite}
+	var stops []tenantplan.Effect // would stop kaasd tenant apply too, and hold up the whole entry
+	doubts := review.Reimports()  // are only notes of that command, and hold up no removal
 	for _, e := range effects {
-		// The command stops only for a user who is connected. But none is at startup, and a retry
-		// would succeed while a producer reconnects.
-		diverts := e.DivertsRecords()
-		takesOver := e.Flag != "" && !e.Declared
-		if diverts {
+		switch {
+		case e.DivertsRecords():
+			// The command stops only for a user who is connected. But none is at startup, and a retry
+			// would succeed while a producer reconnects.
 			e.Flag = tenantplan.FlagRedirect
-			o.Cause = tenantfile.Diversion
+			stops = append(stops, e)
+		case e.Flag != "" && !e.Declared:
+			stops = append(stops, e)
+		case e.Kind == tenantplan.Incomplete && review.AddsToNamespace():
+			doubts = append(doubts, e)
+		default:
+			doubts = append(doubts, review.Diverted(e)...)
 		}
 		if e.Flag != "" && !slices.Contains(o.Flags, e.Flag) {
 			o.Flags = append(o.Flags, e.Flag)
 		}
-		if diverts || takesOver {
+	}
+	overwrites := updates.Overwrites()
+	switch {
+	case slices.Contains(o.Flags, tenantplan.FlagRedirect):
+		o.Cause = tenantfile.Diversion
+	case len(stops) > 0:
+		o.Cause = tenantfile.Takeover
+	case updates.AreRemovals() || len(doubts)+len(overwrites) == 0:
+		return nil
+	case len(doubts) > 0:
+		o.Cause = tenantfile.Diversion
+	}
+	o.SparesRemovals = len(stops) == 0
+	reasons := append(review.Outsiders(effects), overwrites...)
+	all := append(stops, doubts...)
+	for _, e := range all[:min(len(all), maxAuditedEffects)] {
+		if !slices.Contains(reasons, e.String()) {
 			reasons = append(reasons, e.String())
 		}
-	}
-	if len(reasons) == 0 {
-		return nil
 	}
 	o.Reason = strings.Join(reasons, "; ")
 	return o

@@ -3,8 +3,12 @@ package handlers
 import (
 	"context"
 	"errors"
+	"regexp"
+	"strings"
 	"testing"
 
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/tenantplan"
 )
@@ -39,4 +43,167 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantList(t, "users", r.Metadata.Image().Tenants().Get("a").Users, "a", "kim", "lee")
+}
+
+// Each line of a script is a step: an entry for the namespace a, a declared user, a command, or a check.
+func TestTenantFileDecisions(t *testing.T) {
+	for name, script := range map[string]string{
+		"lists merge by item": `
+			file restricted: [a.x, a.y], imports: [hr.pay]
+			set @a.restricted=a.y,a.own @a.imports=hr.pay=hr.pay,own=hr.v2
+			file restricted: [a.x, a.z], imports: [invoices]
+			want restricted=a.z,a.own imports=invoices,own=hr.v2
+			file imports: []
+			want restricted=a.z,a.own imports=`,
+		"an empty list frees only the file's items": `
+			file restricted: [a.x], protected: [t]
+			set @a.protected=t,own @a.access=acl
+			file restricted: [], protected: []
+			pending ^overwrite .*protected.*: own; .*also reset access=acl of a
+			want restricted=a.x protected=t,own
+			set @a.protected=t
+			want restricted= protected= access=acl`,
+		"a written admin is not restricted": `
+			file produce: 1
+			set @a.restricted=a.x
+			file admins: [a.x]
+			want admins=a.x`,
+		"removals do not wait, and can be reverted": `
+			user old Read literal invoices
+			file users: [a, a.*, kim], admins: [a, kim], imports: [hr.pay, v=hr.v2], self_service: true
+			file users: [a, a.x, old], admins: [a, a.x], imports: [v=hr.v3], restricted: [old], produce: 1, self_service: false
+			pending ^diversion .*still outside the namespace: user old
+			want users=a,a.x admins=a imports=v=hr.v2 restricted= produce= self_service=
+			set @a.users=a,a.x,guest
+			want users=a,a.x,guest
+			file users: [a, a.x, old], restricted: [a.x], access: acl, protected: [t]
+			want restricted=a.x access=acl protected=t
+			file users: [a, a.*, kim], admins: [a, kim], imports: [hr.pay, v=hr.v2]
+			want users=a,a.*,kim admins=a,kim imports=hr.pay,v=hr.v2 access=`,
+		"the last member leaves although the next is diverted": `
+			user old Read literal invoices
+			file users: [kim]
+			file users: [old]
+			want users=old`,
+		"a team's list keeps no member": `
+			file users: [a, kim]
+			set @a.imports=own=hr.pay
+			file users: [a], imports: [pay=hr.pay]
+			pending ^rejected .*imported twice
+			want users=a imports=own=hr.pay`,
+		"a diverted producer holds up the whole entry": `
+			file users: [a, kim]
+			user new All literal *
+			file users: [a, new]
+			pending ^diversion .*user new can reach the data of tenant hr;
+			want users=a,kim
+			user new All prefix a.
+			want users=a,new`,
+		"a writer is diverted later": `
+			user a.export Write prefix inv
+			file access: acl
+			pending ^diversion .*a\.invoices instead of invoices`,
+		"new logins may come first": `
+			public invoices
+			user a Describe literal invoices
+			user a.all Read literal *
+			user a.pay Read literal hr.pay
+			file imports: [pay=hr.pay]
+			want users=a,a.*`,
+		"defaults replace no members": `
+			set @a.users=kim,lee @a.admins=kim,lee @a.prefix=a. @a.namespace=true
+			file restricted: [a.x]
+			pending ^overwrite .*write users: \[kim,lee\].*write admins: \[kim,lee\]
+			want users=kim,lee admins=kim,lee restricted=
+			file users: [a, kim]
+			pending ^overwrite .*write admins: \[kim\]
+			want users=kim admins=kim
+			file users: [a, kim], admins: [a]
+			want users=a,kim admins=a`,
+		"empty admins apply once": `
+			set @a.users=kim @a.admins=kim @a.prefix=a. @a.namespace=true
+			restart users: [kim], admins: []
+			want admins=
+			set @a.admins=kim
+			restart users: [kim], admins: [], produce: 1
+			file users: [kim]
+			want admins=kim
+			file users: [kim], admins: []
+			want admins=`,
+		"a former member is reported while it has access": `
+			file users: [a, kim, lee, max]
+			user kim Read literal *
+			user lee All prefix a.
+			user max Read prefix hr.
+			file users: [a]
+			former kim max
+			user kim Read prefix a.
+			former max
+			file users: [a, max], imports: [hr.pay, hr.v2]
+			former`,
+		"a rule for all users counts until the login is gone": `
+			public hr.pay
+			file users: [a, kim]
+			user kim Read prefix a.
+			file users: [a]
+			former kim
+			user kim
+			former`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := startFileBroker(t, "invoices hr.pay hr.v2", "name: hr")
+			b.rules = map[string]string{}
+			for line := range strings.Lines(strings.TrimSpace(script)) {
+				b.step(t, strings.TrimSpace(line))
+				b.apply()
+				b.apply() // a stored change starts another round
+			}
+		})
+	}
+}
+
+func (b *fileBroker) step(t *testing.T, line string) {
+	switch verb, rest, _ := strings.Cut(line, " "); verb {
+	case "file", "restart":
+		b.write("name: hr", "name: a, namespace: true, "+rest)
+		if verb == "restart" {
+			b.restart()
+		}
+	case "user":
+		user, rule, _ := strings.Cut(rest, " ")
+		b.rules[user] = rule
+		b.declareUsers(b.rules)
+	case "public":
+		createACLs(b.sessionOf("admin"), rule("User:*", kafka.OpRead, kafka.ResourceTopic, rest))
+	case "set":
+		wantStart(t, line, alterBroker(b.sessionOf("admin"), "", rest), "0 ")
+	case "want":
+		for _, pair := range strings.Fields(rest) {
+			if key, want, _ := strings.Cut(pair, "="); b.value("a", key) != want {
+				t.Fatalf("got %s=%s, %s; %v", key, b.value("a", key), line, b.pending("a"))
+			}
+		}
+	case "pending":
+		if p := b.pending("a"); !regexp.MustCompile(rest).MatchString(string(p.Cause) + " " + p.Reason) {
+			t.Fatalf("got %s: %v, want %s", p.Cause, p, rest)
+		}
+	case "former":
+		if got := strings.Join(b.FormerMembersWithAccess(), " "); got != rest {
+			t.Fatalf("got %q, want %s", got, line)
+		}
+	default:
+		t.Fatalf("unknown step %s", line)
+	}
+}
+
+func TestIncompletePlanLetsNobodyJoinANamespace(t *testing.T) {
+	b := startFileBroker(t, "", "name: a, namespace: true")
+	for users, wantObstacle := range map[string]bool{"a,a.x": false, "a,kim": true} {
+		edit, err := b.Tenants().Edit(map[string]*string{stored.ConfigName("a", "users"): &users})
+		b.must(err)
+		err = obstacleIn([]tenantplan.Effect{{Kind: tenantplan.Incomplete}}, tenantplan.Review{Edit: edit}, nil)
+		if (err != nil) != wantObstacle {
+			t.Errorf("%s: got %v, want an obstacle: %t", users, err, wantObstacle)
+		}
+	}
 }

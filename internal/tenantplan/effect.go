@@ -120,7 +120,7 @@ func (e Effect) sentence(would string) string {
 		if e.To != "" {
 			text += fmt.Sprintf(": %s instead of %s", printable(e.To), printable(e.From))
 		}
-		return text + " (restart its consumers, because their positions do not apply to the other topic)"
+		return text + " (stop its consumers first, because their positions do not apply to the other topic)"
 	case Importable:
 		return fmt.Sprintf("the admins of tenant %s %s be able to import the topics of %s", e.Tenant, would, names)
 	case Takeover:

@@ -255,6 +255,11 @@ func (s Selection) Users() (users []string) {
 	return users
 }
 
+// HasAllUsers reports whether User:* is selected.
+func (s Selection) HasAllUsers() bool {
+	return slices.Contains(s.principals, kafka.User(kafka.Wildcard).String())
+}
+
 // UnknownHosts returns the selected hosts that no client has.
 func (s Selection) UnknownHosts() []string {
 	return slices.DeleteFunc(slices.Clone(s.hosts), func(host string) bool { return checkHost(host) == nil })

@@ -16,8 +16,9 @@ import (
 type Configs map[string]*string
 
 // ClusterConfigs returns the dynamic configs that apply to all brokers.
-func (c *Cluster) ClusterConfigs(ctx context.Context) (Configs, error) {
-	return c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker})
+// With names, it returns only those.
+func (c *Cluster) ClusterConfigs(ctx context.Context, names ...string) (Configs, error) {
+	return c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: names})
 }
 
 // ClusterConfig returns one cluster-wide config, or nil if there is none that the caller may read.

@@ -12,7 +12,8 @@ import (
 
 // The errors in this file quote no valid name, because a namespace would translate it.
 
-func splitImport(item string) (local, full string) {
+// SplitImport returns the two names in an item of imports.
+func SplitImport(item string) (local, full string) {
 	local, full, isRenamed := strings.Cut(item, "=")
 	if !isRenamed {
 		full = local
@@ -27,7 +28,7 @@ func readImports(t *Tenant, value string) error {
 	}
 	imports, isImported := map[string]string{}, map[string]bool{}
 	for _, item := range splitStored(value) {
-		local, full := splitImport(item)
+		local, full := SplitImport(item)
 		switch {
 		case kafka.CheckTopicName(local) != nil || kafka.CheckTopicName(full) != nil:
 			return fmt.Errorf("%q is not LOCAL=FULL or FULL, with topic names and no pattern (such as clicks=web.events)",

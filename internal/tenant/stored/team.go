@@ -93,7 +93,8 @@ func checkProtected(t *Tenant, topic string) error {
 	return nil
 }
 
-func (t *Tenant) matchesMember(item string) bool {
+// MatchesMember reports whether a name, or a prefix that ends in "*", overlaps Users.
+func (t *Tenant) MatchesMember(item string) bool {
 	text, isPrefix := strings.CutSuffix(item, "*")
 	return slices.ContainsFunc(t.patterns, pattern{text, isPrefix, t}.overlaps)
 }
@@ -103,7 +104,7 @@ func (t *Tenant) matchesMember(item string) bool {
 func (t *Tenant) WithoutStaleRestrictions() (clean *Tenant, stale []string, err error) {
 	var kept []string
 	for _, item := range t.Restricted {
-		if t.matchesMember(item) && !t.IsAdmin(item) {
+		if t.MatchesMember(item) && !t.IsAdmin(item) {
 			kept = append(kept, item)
 		} else {
 			stale = append(stale, item)
@@ -124,7 +125,7 @@ func (s *Set) checkTeamKeys(c Change) error {
 	old, t := cmp.Or(c.Old, &Tenant{}), c.Next
 	for _, user := range addedItems(old.Restricted, t.Restricted) {
 		switch {
-		case !t.matchesMember(user) || s.IsSuperUser(user):
+		case !t.MatchesMember(user) || s.IsSuperUser(user):
 			return t.invalid(KeyRestricted, "user %q is not a member (write the whole name; users is %s)",
 				user, kafka.TruncateName(t.Configs[KeyUsers]))
 		case t.IsAdmin(user):

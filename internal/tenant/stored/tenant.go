@@ -25,6 +25,8 @@ type Tenant struct {
 	Configs map[string]string // normalized values, by the names in Keys
 	// FromFile holds the keys that were last applied from tenants.file. An Edit keeps them.
 	FromFile map[string]string
+	// Written holds the keys of an entry as its file has them, without defaults. It is not stored.
+	Written map[string]string
 
 	patterns              []pattern // Users without those that another covers
 	restricted, protected index
@@ -80,9 +82,9 @@ func ChangedAccess(old, next *Tenant) string {
 	switch {
 	case old == nil && next == nil:
 		return ""
-	case old == nil || next == nil || !sameItems(old.Users, next.Users):
+	case old == nil || next == nil || !SameItems(old.Users, next.Users):
 		return KeyUsers
-	case !sameItems(old.Admins, next.Admins):
+	case !SameItems(old.Admins, next.Admins):
 		return KeyAdmins
 	case old.Prefix != next.Prefix:
 		return KeyPrefix
@@ -110,6 +112,7 @@ func SameView(old, next *Tenant) bool {
 	return old.Name == next.Name && old.Prefix == next.Prefix && old.Names.Prefix() == next.Names.Prefix()
 }
 
-func sameItems(a, b []string) bool {
+// SameItems reports whether two lists differ at most in their order.
+func SameItems(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

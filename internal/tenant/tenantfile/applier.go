@@ -48,6 +48,8 @@ type Obstacle struct {
 	Cause  Cause
 	Reason string
 	Flags  []string // of kaasd tenant apply, that allow the change
+	// SparesRemovals is set if what takes access away is applied meanwhile.
+	SparesRemovals bool
 }
 
 func (o *Obstacle) Error() string { return o.Reason }
@@ -67,6 +69,9 @@ type Applier struct {
 	pending atomic.Pointer[[]Pending]
 
 	logged *version // whose pending changes the log has; only Apply uses it
+	// emptiedAdmins has the tenants with admins whose entries have changed to "admins: []". FromFile
+	// does not tell that from an omitted key. Only Apply uses it.
+	emptiedAdmins map[string]bool
 }
 
 // NewApplier returns an Applier that has applied nothing yet.
@@ -111,12 +116,24 @@ func (a *Applier) Run(ctx context.Context) error {
 func (a *Applier) Apply(ctx context.Context) {
 	// The tenants are read first: see step 3 in the package comment.
 	current := a.broker.Tenants()
-	r := round{broker: a.broker, path: a.source.opts.Path, file: a.source.active.Load()}
-	r.run(ctx, current)
+	r := round{broker: a.broker, path: a.source.opts.Path, file: a.source.active.Load(), current: current}
+	a.findEmptiedAdmins(r.file, current)
+	r.run(ctx, r.file.updates(current, a.emptiedAdmins))
 	if ctx.Err() == nil {
 		slices.SortFunc(r.pending, byTenant)
 		a.publish(r.file, r.pending)
 	}
+}
+
+func (a *Applier) findEmptiedAdmins(file *version, current *stored.Set) {
+	found := map[string]bool{}
+	for _, t := range current.All() {
+		entry, before := file.tenants[t.Name], cmp.Or(a.logged, file).tenants[t.Name]
+		if len(t.Admins) > 0 && entry != nil && hasEmptyAdmins(entry) {
+			found[t.Name] = a.emptiedAdmins[t.Name] || before == nil || !hasEmptyAdmins(before)
+		}
+	}
+	a.emptiedAdmins = found
 }
 
 // publish logs what has become pending, and updates the metric.
@@ -154,17 +171,18 @@ type round struct {
 	broker  Broker
 	path    string
 	file    *version
+	current *stored.Set
 	pending []Pending
 }
 
-func (r *round) run(ctx context.Context, current *stored.Set) {
-	updates, removed := r.file.updates(current), r.file.removed(current)
+func (r *round) run(ctx context.Context, updates Updates) {
+	removed := r.file.removed(r.current)
 	if len(updates) == 0 && len(removed) == 0 {
 		return
 	}
 	ofController, err := r.agree(ctx)
 	if err != nil {
-		r.leave(append(updates.names(), removed...), Pending{Cause: Waiting, Reason: err.Error()})
+		r.leave(append(updates.names(), removed...), Pending{Cause: Waiting, Reason: shorten(err.Error())})
 		return
 	}
 	for _, name := range removed {
@@ -219,12 +237,42 @@ func (r *round) store(ctx context.Context, groups []Updates) {
 		r.store(ctx, groups[:len(groups)/2])
 		r.store(ctx, groups[len(groups)/2:])
 	case isObstacle:
-		r.leave(updates.names(), Pending{Cause: obstacle.Cause, Reason: obstacle.Reason, Command: r.command(updates, obstacle)})
+		r.hold(ctx, updates, obstacle)
 	case isOutdated:
-		r.leave(updates.names(), Pending{Cause: Waiting, Reason: err.Error()})
+		r.leave(updates.names(), Pending{Cause: Waiting, Reason: shorten(err.Error())})
 	default:
-		r.leave(updates.names(), Pending{Cause: Failed, Reason: err.Error()})
+		r.leave(updates.names(), Pending{Cause: Failed, Reason: shorten(err.Error())})
 	}
+}
+
+// hold leaves a group pending. If the obstacle allows it, it stores what takes access away.
+func (r *round) hold(ctx context.Context, updates Updates, o *Obstacle) {
+	p := Pending{Cause: o.Cause, Reason: shorten(o.Reason), Command: r.command(updates, o)}
+	isConflict := o.Cause == Rejected && r.conflictsWithTeam(updates)
+	if o.SparesRemovals || isConflict {
+		if parts := updates.removals(); len(parts) > 0 {
+			err := r.broker.Store(ctx, parts)
+			if err != nil {
+				p.Reason += "; what takes access away is not applied either: " + shorten(err.Error())
+			}
+		}
+	}
+	if keys := updates.resetByApply(); len(keys) > 0 && p.Command != "" {
+		p.Reason += "; kaasd tenant apply would also reset " + shorten(strings.Join(keys, ", "))
+	}
+	r.leave(updates.names(), p)
+}
+
+// conflictsWithTeam reports whether a merged list is invalid. A team must not be able to keep a
+// member by what it lists.
+func (r *round) conflictsWithTeam(updates Updates) bool {
+	_, err := r.current.Edit(updates.Values())
+	invalid, isOfKey := errors.AsType[*stored.KeyError](err)
+	if !isOfKey {
+		return false
+	}
+	key, _ := stored.FindKey(stored.Keys, invalid.Key)
+	return key.ByAdmin
 }
 
 func requireSameNames(updates Updates) error {
@@ -248,7 +296,6 @@ func (r *round) command(updates Updates, o *Obstacle) string {
 
 // leave records tenants as pending.
 func (r *round) leave(tenants []string, why Pending) {
-	why.Reason = shorten(why.Reason)
 	for _, name := range tenants {
 		why.Tenant = name
 		r.pending = append(r.pending, why)

@@ -169,7 +169,7 @@ func TestEachKeyHasTheValueOfItsLastChange(t *testing.T) {
 			for k, key := range keys {
 				f.want(name, key, want[n][k])
 				if want[n][k] != inFile[n][k] {
-					differences = append(differences, Difference{key, inFile[n][k]})
+					differences = append(differences, Difference{Key: key, InFile: inFile[n][k]})
 				}
 			}
 			if got, _ := f.Differences(f.tenants.Get(name)); !slices.Equal(got, differences) {
@@ -291,8 +291,9 @@ func TestOmittedKeysOfTheTeamStay(t *testing.T) {
 	f.declare("name: a")
 	f.want("a", "protected", "orders")
 	f.want("a", "restricted", "a.reader")
-	if got, _ := f.Differences(f.tenants.Get("a")); len(got) > 0 {
-		t.Errorf("got the differences %v, want none", got)
+	want := []Difference{{Key: "restricted", Kept: true}, {Key: "protected", Kept: true}}
+	if got, _ := f.Differences(f.tenants.Get("a")); !slices.Equal(got, want) {
+		t.Errorf("got the differences %v, want %v", got, want)
 	}
 	f.declare("name: a, restricted: []")
 	f.want("a", "restricted", "")

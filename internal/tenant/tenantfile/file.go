@@ -229,6 +229,7 @@ func parseEntry(entry *yaml.Node, known []string, values map[string]*yaml.Node,
 	delete(keys, "name")
 	t, err = build(name, keys)
 	if err == nil {
+		t.Written = keys
 		return t, nil
 	}
 	var invalid *stored.KeyError

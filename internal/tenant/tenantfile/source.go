@@ -25,6 +25,8 @@ type Options struct {
 	SuperUsers    []string // the user names in super.users
 	HasAuthorizer bool     // authorizer.class.name
 	MemoryLimit   int64    // memory.limit in bytes, of which a reload may take half; 0 is unlimited
+
+	Loaded func(*stored.Set) // if set, gets the tenants of each new version
 }
 
 // Source is a tenant file that is reloaded when it changes. It is safe for concurrent use.
@@ -41,6 +43,7 @@ type version struct {
 	tenants  map[string]*stored.Tenant
 	checksum string // of the keys, so that comments and layout do not count
 	warnings []string
+	set      *stored.Set // the tenants as an empty broker would store them
 }
 
 // Open reads the file. The error names it.
@@ -66,7 +69,9 @@ func (s *Source) load(a watch.Attempt) (changed bool, detail string, err error) 
 		return false, "", textfile.WithPath(s.opts.Path, err)
 	}
 	defer s.wake() // a reload also retries what is pending
-	if old := s.active.Load(); old != nil && old.checksum == next.checksum {
+	// The checksum does not tell a default from a written list, so an equal one must not keep the old version.
+	sameText := func(a, b *stored.Tenant) bool { return maps.Equal(a.Written, b.Written) }
+	if old := s.active.Load(); old != nil && old.checksum == next.checksum && maps.EqualFunc(old.tenants, next.tenants, sameText) {
 		return false, "", nil
 	}
 	s.active.Store(next)
@@ -74,6 +79,9 @@ func (s *Source) load(a watch.Attempt) (changed bool, detail string, err error) 
 		zap.Int("tenants", len(next.tenants)))
 	for _, warning := range next.warnings {
 		s.log.Warn(warning, zap.String("file", s.opts.Path))
+	}
+	if s.opts.Loaded != nil {
+		s.opts.Loaded(next.set)
 	}
 	return true, "", nil
 }
@@ -109,9 +117,11 @@ func (o Options) parse(data []byte) (*version, error) {
 	}
 	// This finds entries that overlap each other, or that name a super user.
 	empty := stored.NewSet(o.SuperUsers)
-	if _, err := empty.Edit(v.updates(empty).Values()); err != nil {
+	edit, err := empty.Edit(v.updates(empty, nil).Values())
+	if err != nil {
 		return nil, fmt.Errorf("%s", kafka.MessageOf(err))
 	}
+	v.set = edit.Next
 	hash := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(v.tenants)) {
 		fmt.Fprintf(hash, "%q %q\n", name, v.tenants[name].Declared()) // fmt sorts a map
@@ -127,3 +137,6 @@ func (s *Source) Checksum() string {
 	}
 	return s.active.Load().checksum
 }
+
+// Tenants returns the tenants of the active version, whether or not they are applied.
+func (s *Source) Tenants() *stored.Set { return s.active.Load().set }

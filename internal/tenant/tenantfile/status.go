@@ -25,7 +25,8 @@ type Cause string
 // The causes.
 const (
 	Takeover  Cause = "takeover"  // the tenant would get state that exists
-	Diversion Cause = "diversion" // a member's records would go to another topic
+	Diversion Cause = "diversion" // a user's name for a topic would mean another topic
+	Overwrite Cause = "overwrite" // a default or [] would undo what the file has never declared
 	Names     Cause = "names"     // the prefix or the namespace differs
 	Removed   Cause = "removed"   // the tenant is no longer in the file
 	Rejected  Cause = "rejected"  // the Kafka API would reject the change too
@@ -86,6 +87,8 @@ func (s Status) Encode() string {
 type Difference struct {
 	Key    string `json:"key"`
 	InFile string `json:"in_file"` // empty if the file does not set it
+	// Kept is set for a key that stays if the file omits it, also with kaasd tenant apply.
+	Kept bool `json:"kept,omitempty"`
 }
 
 // Differences compares a stored tenant with its entry, if the file declares it. The Applier may be nil.
@@ -101,9 +104,8 @@ func (a *Applier) Differences(t *stored.Tenant) (differences []Difference, isDec
 	declared := entry.Declared()
 	for _, key := range stored.Keys {
 		value, isSet := declared[key.Name]
-		isManaged := isSet || !key.KeptIfOmitted
-		if isManaged && value != t.Configs[key.Name] {
-			differences = append(differences, Difference{key.Name, shorten(value)})
+		if value != t.Configs[key.Name] {
+			differences = append(differences, Difference{key.Name, shorten(value), key.KeptIfOmitted && !isSet})
 		}
 	}
 	return differences, true

@@ -11,19 +11,27 @@ import (
 type Update struct {
 	Old   *stored.Tenant // nil if the tenant does not exist
 	Entry *stored.Tenant
+
+	emptiesAdmins bool      // see Applier.emptiedAdmins
+	part          *removals // if set, the rest of the entry stays pending
 }
 
 // Updates are stored in one commit.
 type Updates []Update
 
 // FromFile returns the tenant's FromFile after the update.
-func (u Update) FromFile() map[string]string { return u.Entry.Declared() }
+func (u Update) FromFile() map[string]string {
+	if u.part != nil {
+		return u.part.fromFile
+	}
+	return u.Entry.Declared()
+}
 
 // updates returns the entries that differ from what was last applied, sorted by name.
-func (v *version) updates(current *stored.Set) (all Updates) {
+func (v *version) updates(current *stored.Set, emptiedAdmins map[string]bool) (all Updates) {
 	for _, name := range slices.Sorted(maps.Keys(v.tenants)) {
-		u := Update{Old: current.Get(name), Entry: v.tenants[name]}
-		if u.Old == nil || !maps.Equal(u.Old.FromFile, u.FromFile()) || u.changedName() != "" {
+		u := Update{Old: current.Get(name), Entry: v.tenants[name], emptiesAdmins: emptiedAdmins[name]}
+		if u.Old == nil || !maps.Equal(u.Old.FromFile, u.FromFile()) || u.changedName() != "" || u.emptiesAdmins {
 			all = append(all, u)
 		}
 	}
@@ -57,21 +65,11 @@ func (u Update) changedName() string {
 func (all Updates) Values() map[string]*string {
 	values := map[string]*string{}
 	for _, u := range all {
-		var applied map[string]string
-		if u.Old != nil {
-			applied = u.Old.FromFile
-		}
-		declared := u.FromFile()
-		for _, key := range stored.Keys {
-			last, wasSet := applied[key.Name]
-			value, isSet := declared[key.Name]
-			config := stored.ConfigName(u.Entry.Name, key.Name)
-			switch {
-			case isSet == wasSet && value == last:
-			case value != "":
+		for key, value := range u.changes() {
+			config := stored.ConfigName(u.Entry.Name, key)
+			values[config] = nil
+			if value != "" {
 				values[config] = &value
-			case isSet || !key.KeptIfOmitted:
-				values[config] = nil
 			}
 		}
 	}
