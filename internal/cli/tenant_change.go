@@ -201,7 +201,8 @@ func newTenantApply(a *app) *cobra.Command {
 		Use:   "apply FILE",
 		Short: "create and change tenants to match a file",
 		Long: "Give each tenant in FILE exactly the keys that it has there. FILE is YAML or JSON as\n" +
-			"export prints it, or - for stdin. No tenant is deleted, and no password generated.",
+			"export prints it, or - for stdin. No tenant is deleted, and no password generated.\n" +
+			"restricted, protected, imports and self_service stay if an entry omits them.",
 		Example: "  kaasd tenant apply tenants.yaml --dry-run",
 		Args:    oneArg("FILE"),
 		RunE:    t.apply,
