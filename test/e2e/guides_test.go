@@ -55,9 +55,15 @@ func TestGuides(t *testing.T) {
 	t.Parallel()
 	const defaults = "export KAASD_LISTENERS=PLAINTEXT://localhost:9092 KAASD_BOOTSTRAP_SERVER=localhost:9092\n"
 	const shared = "kaasd init\nkaasd start kaasd.yaml\nkaasd profile save admin --command-config admin.properties\n"
-	const shop = "kaasd tenant create shop --profile admin\nkaasd profile save shop --command-config shop.properties\n" +
-		"kaasd topic create shop.orders --profile shop\n"
 	const anonymousProducer = `\{client_id="",quota="produce",user="ANONYMOUS"\} [1-9]`
+	const shop = "kaasd tenant create shop --namespace --profile admin\nkaasd profile save shop --command-config shop.properties\n" +
+		"kaasd topic create orders --profile shop\n"
+	const webAndAds = "kaasd tenant create web --namespace --profile admin\n" +
+		"kaasd tenant create ads --namespace --self-service --profile admin\n"
+	const click = "echo click | kaasd topic produce events --command-config web.properties\n"
+	const events = "kaasd topic create events --command-config web.properties\n" + click
+	// The next command must not overtake the reload of an edited file.
+	const restartAfterEdits = `sed() { command sed "$@"; kaasd start kaasd.yaml; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
 	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
@@ -80,14 +86,15 @@ func TestGuides(t *testing.T) {
 			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
 			`notAfter=`, `transactional-id +search\. +prefixed +all`, `user search`, `user shop\.web`,
 		}},
-		{"tenants#Give a team its share", "", []string{
-			`wrote shop.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop +produce +1MiB +20MiB`,
-			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
+		{"tenants#Give a team its share", restartAfterEdits, []string{
+			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
+			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
 			`delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
-		{"tenants#Give a team its own Kafka", shared, []string{
-			`(?ms)(^click$.*){3}`, `ads\.events`, `web\.events`, `imported by tenant ads`,
+		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
+			`(?ms)(^click$.*){2}`, `ads\.events`, `web\.events`, `imported by tenant ads`,
 		}},
+		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*(512 ?MiB|536870912)`}},
 		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
 			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,
