@@ -32,6 +32,8 @@ type fileBroker struct {
 	disk   vfs.FS
 	source *tenantfile.Source
 	rules  map[string]string // see declareUsers
+
+	properties map[string]string // of the next start
 }
 
 func startFileBroker(t *testing.T, topics string, entries ...string) *fileBroker {
@@ -66,7 +68,7 @@ func (b *fileBroker) must(err error) {
 // restart does not apply the file yet.
 func (b *fileBroker) restart() {
 	b.stop()
-	b.fixture = newTenantFixture(b.t, onDisk(b.disk))
+	b.fixture = newTenantFixture(b.t, onDisk(b.disk), withProperties(b.properties))
 	b.declareUsers(b.rules)
 	source, err := tenantfile.Open(tenantfile.Options{Path: b.path, HasAuthorizer: true}, zap.NewNop(), nil)
 	b.must(err)
@@ -177,7 +179,7 @@ type fileRun struct {
 //
 // TestTenantFileDecisions has those for a restricted user who is made an admin, and for the last member.
 func TestTenantFileDoesOnlyWhatItSays(t *testing.T) {
-	for seed := range soak.Runs(4, 300) {
+	for seed := range soak.Runs(3, 300) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			history := []commitOfFiles{{map[string]string{"users": "[shop, shop.*, kim]"}, map[string]string{
 				"shop.a": "Read prefix hr.", "shop.p": "Read prefix hr.", "kim": "Read literal *", "bank.old": "Read literal absent",

@@ -72,7 +72,7 @@ func TestTenantFileDecisions(t *testing.T) {
 			user old Read literal invoices
 			file users: [a, a.*, kim], admins: [a, kim], imports: [hr.pay, v=hr.v2], self_service: true
 			file users: [a, a.x, old], admins: [a, a.x], imports: [v=hr.v3], restricted: [old], produce: 1, self_service: false
-			pending ^diversion .*still outside the namespace: user old
+			pending ^diversion .*still outside the namespace: user old.*hr.v3 instead of hr.v2
 			want users=a,a.x admins=a imports=v=hr.v2 restricted= produce= self_service=
 			set @a.users=a,a.x,guest
 			want users=a,a.x,guest
@@ -85,6 +85,17 @@ func TestTenantFileDecisions(t *testing.T) {
 			file users: [kim]
 			file users: [old]
 			want users=old`,
+		"a default does not join in place of the last member": `
+			user a Read literal invoices
+			file users: [kim]
+			file produce: 1
+			want users=kim`,
+		"a member moves out of the tenant that its rule names": `
+			file users: [a]
+			set @hr.access=acl
+			user hr.x Read prefix hr.
+			entries name: hr, users: [hr] | name: a, namespace: true, users: [a, hr.x]
+			want users=a,hr.x`,
 		"a team's list keeps no member": `
 			file users: [a, kim]
 			set @a.imports=own=hr.pay
@@ -101,7 +112,8 @@ func TestTenantFileDecisions(t *testing.T) {
 			want users=a,new`,
 		"a writer is diverted later": `
 			user a.export Write prefix inv
-			file access: acl
+			property auto.create.topics.enable=false
+			restart produce: 1
 			pending ^diversion .*a\.invoices instead of invoices`,
 		"new logins may come first": `
 			public invoices
@@ -169,10 +181,15 @@ func (b *fileBroker) step(t *testing.T, line string) {
 		if verb == "restart" {
 			b.restart()
 		}
+	case "entries":
+		b.write(strings.Split(rest, " | ")...)
 	case "user":
 		user, rule, _ := strings.Cut(rest, " ")
 		b.rules[user] = rule
 		b.declareUsers(b.rules)
+	case "property":
+		key, value, _ := strings.Cut(rest, "=")
+		b.properties = map[string]string{key: value}
 	case "public":
 		createACLs(b.sessionOf("admin"), rule("User:*", kafka.OpRead, kafka.ResourceTopic, rest))
 	case "set":

@@ -111,7 +111,6 @@ func (s *declaredTeams) await(user, line, pattern string) (last string) {
 			time.Sleep(200 * time.Millisecond) // each attempt starts a process
 			return fmt.Errorf("%s as %s: no match for %s (%v) in:\n%s", line, user, pattern, err, out)
 		}
-		s.t.Logf("%s: kaasd %s\n%s", user, line, match[0])
 		last = match[len(match)-1]
 		return nil
 	})
