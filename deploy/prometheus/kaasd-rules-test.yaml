@@ -886,3 +886,20 @@ tests:
               summary: the pool limit p throttles produce on a
               description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
+  - interval: 1m
+    input_series:
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="late"}', values: 9 1 9 1 9 1 9 1 9}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="late"}', values: 1x8}
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="one-stall"}', values: 2 2 2 2 2 2 2 10 2}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="one-stall"}', values: 1x8}
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="long-interval"}', values: 30x8}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="long-interval"}', values: 30x8}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: KaasdSyncsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: late}
+            exp_annotations:
+              summary: records on late reach the disk late
+              description: A power failure would lose more than three flush intervals of acknowledged records.
+              runbook: docs/alerts.md#kaasdsyncsbehind

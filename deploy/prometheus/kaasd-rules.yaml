@@ -159,6 +159,15 @@ groups:
           summary: kaasd on {{ $labels.instance }} rejects writes because its disk is full
           description: Free space has reached log.disk.reserve. Delete data or enlarge the volume.
           runbook: docs/alerts.md#kaasddiskfull
+      - alert: KaasdSyncsBehind
+        # The age falls with each sync, so one low sample does not end the problem.
+        expr: max_over_time(kaasd_storage_oldest_unsynced_seconds[2m]) > 3 * kaasd_storage_flush_interval_seconds + 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: records on {{ $labels.instance }} reach the disk late
+          description: A power failure would lose more than three flush intervals of acknowledged records.
+          runbook: docs/alerts.md#kaasdsyncsbehind
       - alert: KaasdBackupStale
         # A linked backup shares the broker's disk. It only shows that backups are wanted.
         expr: time() - max without (kind) (kaasd_backup_last_success_timestamp_seconds{kind!="linked"}) > 25 * 3600 and max without (kind) (kaasd_backup_last_success_timestamp_seconds) > 0

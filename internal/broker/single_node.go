@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/config"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/handlers"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/backup"
@@ -20,6 +21,8 @@ import (
 
 // singleNode is the backend that keeps everything in the data directory.
 type singleNode struct{ b *Broker }
+
+var _ handlers.Backlog = (*segment.Store)(nil)
 
 // open locks and recovers the data directory. Recovery cannot be interrupted.
 func (n singleNode) open(ctx context.Context) error {
@@ -89,6 +92,8 @@ func (b *Broker) segmentOptions() segment.Options {
 	o.Dir, o.NodeID, o.ClusterID = b.cfg.DataDir, int32(b.cfg.NodeID), b.cfg.ClusterID
 	budgets := b.cfg.Budgets()
 	o.IndexCacheBytes, o.ProducerBytes, o.ReadBufferBytes = budgets.IndexCache, budgets.Producers, budgets.ReadBuffers
+	o.NoTurns = !b.cfg.Turns.Disk() || b.cfg.DataDir == config.InMemory
+	o.MaxUnwrittenBytes = segment.MaxUnwritten(b.cfg.MemoryLimit)
 	switch {
 	case o.FS != nil:
 	case b.cfg.DataDir == config.InMemory && budgets.InMemoryData > 0:

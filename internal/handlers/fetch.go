@@ -241,6 +241,7 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	}
 	r := storage.Read{
 		Offset: fp.Offset, MaxBytes: max(0, min(left, int(fp.MaxBytes))), AtLeast1: f.found == 0 && !fp.skipped, Committed: f.committed, Miss: f.miss,
+		Reader: f.c.session,
 	}
 	if r.MaxBytes == 0 && !r.AtLeast1 {
 		r.Miss = storage.MissSkip

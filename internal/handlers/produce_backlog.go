@@ -38,8 +38,13 @@ func (s *session) admitToStore(size int) server.Mute {
 		return nil
 	}
 	s.heldSince = time.Now()
+	cause := turns.ForDisk
+	if s.h.clustered() {
+		cause = turns.ForUploads
+	}
+	mute := &storeMute{turn: turn, start: s.heldSince, stopWatch: stop, endWait: s.BeginWait(cause)}
 	// The length of the wait is unknown, and usually far below maxHold.
-	return s.pauseMembersFor(&storeMute{session: s, turn: turn, stop: stop, start: s.heldSince}, 0)
+	return s.pauseMembersFor(mute, 0)
 }
 
 // leaveBacklog tells the store that the admitted request, if any, appends nothing more.
@@ -52,10 +57,10 @@ func (s *session) leaveBacklog() {
 
 // storeMute is a server.Mute that lasts until turn is closed, or for maxHold.
 type storeMute struct {
-	session *session
-	turn    <-chan struct{}
-	stop    func()
-	start   time.Time
+	turn      <-chan struct{}
+	stopWatch func()
+	endWait   func()
+	start     time.Time
 }
 
 func (m *storeMute) Remaining(now time.Time) time.Duration {
@@ -69,4 +74,7 @@ func (m *storeMute) Remaining(now time.Time) time.Duration {
 
 func (m *storeMute) Changed() <-chan struct{} { return m.turn }
 
-func (m *storeMute) Done() { m.stop() }
+func (m *storeMute) Done() {
+	m.stopWatch()
+	m.endWait()
+}

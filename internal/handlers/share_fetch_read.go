@@ -113,6 +113,7 @@ func (f *shareFetchCall) scan() (found int, more bool) {
 
 func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) error {
 	read := storage.Read{Offset: p.Offset, MaxBytes: min(bytes, maxShareRead), AtLeast1: true, Committed: f.config.ReadCommitted, Miss: f.miss}
+	read.Reader = f.c.session
 	slice, err := p.log.Read(f.c.ctx, anyLeaderEpoch, read)
 	switch {
 	case kafka.CodeOf(err) == kafka.OffsetOutOfRange:

@@ -245,6 +245,15 @@ type Read struct {
 
 	// Miss selects what happens if the first batch is not on this machine.
 	Miss Miss
+
+	// Reader, if set, takes turns with others for records that must come from the disk.
+	Reader Reader
+}
+
+// Reader is a consumer's connection. Only Records.WriteTo calls it.
+type Reader interface {
+	Tenant() turns.Tenant
+	BeginWait(turns.Cause) (end func())
 }
 
 // Miss is the behavior of a read whose data must be retrieved from a remote store.

@@ -1,4 +1,4 @@
-// Package turns shares the CPU, or a few slots such as decoders or fsync threads, among tenants.
+// Package turns shares the CPU, the disk, or a few slots such as decoders or fsync threads, among tenants.
 package turns
 
 import (
@@ -20,14 +20,15 @@ type urgent struct{}
 // however many those have. It is safe for concurrent use.
 type Slots struct {
 	mu        sync.Mutex
-	free      int
+	size      int
+	free      int                     // negative after Resize has removed slots that are held
 	round     []any                   // the tenants that wait, the next one first; without Urgent
 	queues    map[any][]chan struct{} // of each tenant that waits; never empty
 	urgentRun int
 }
 
 // New returns n free slots.
-func New(n int) *Slots { return &Slots{free: n, queues: map[any][]chan struct{}{}} }
+func New(n int) *Slots { return &Slots{size: n, free: n, queues: map[any][]chan struct{}{}} }
 
 // Acquire takes a free slot and returns nil, or returns a channel that is closed when the
 // caller has been given a slot. Only then does it call tenant, for a comparable value.
@@ -51,8 +52,25 @@ func (s *Slots) Acquire(tenant func() any) <-chan struct{} {
 func (s *Slots) Release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.release()
+}
+
+// Resize changes the number of slots to n. Callers keep the slots that they hold.
+func (s *Slots) Resize(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for range n - s.size {
+		s.release()
+	}
+	s.free -= max(s.size-n, 0)
+	s.size = n
+}
+
+func (s *Slots) release() {
 	urgentIsNext := len(s.round) == 0 || s.urgentRun < maxUrgentRun
 	switch {
+	case s.free < 0:
+		s.free++
 	case s.queues[Urgent] != nil && urgentIsNext:
 		s.urgentRun++
 		s.serve(Urgent)
@@ -85,5 +103,5 @@ func (s *Slots) serve(tenant any) {
 func (s *Slots) Free() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.free
+	return max(s.free, 0)
 }

@@ -40,3 +40,27 @@ func TestOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestResizeLeavesHeldSlotsAlone(t *testing.T) {
+	s := New(2)
+	tenant := func() any { return "a" }
+	s.Acquire(tenant)
+	s.Acquire(tenant)
+	s.Acquire(tenant)
+	s.Acquire(tenant)
+	for i, step := range []struct {
+		do            func()
+		waiting, free int
+	}{
+		{func() { s.Resize(1) }, 2, 0},
+		{s.Release, 2, 0},
+		{s.Release, 1, 0},
+		{func() { s.Resize(3) }, 0, 1},
+		{s.Release, 0, 2},
+	} {
+		step.do()
+		if waiting, free := len(s.queues["a"]), s.Free(); waiting != step.waiting || free != step.free {
+			t.Errorf("step %d: got %d waiting and %d free, want %d and %d", i, waiting, free, step.waiting, step.free)
+		}
+	}
+}

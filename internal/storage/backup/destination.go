@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -19,9 +20,11 @@ import (
 )
 
 const (
-	copyThreads = 4
-	syncThreads = 8
-	chunkBytes  = 8 << 20 // copied between two looks at the context
+	copyThreads   = 4
+	syncThreads   = 8
+	chunkBytes    = 8 << 20 // copied between two looks at the context
+	minChunkBytes = 256 << 10
+	chunkTime     = 10 * time.Millisecond
 	// lostAndFound is on every new ext4 volume.
 	lostAndFound = "lost+found"
 )
@@ -110,6 +113,7 @@ func createFile(name string) (*os.File, error) {
 func (d *destination) copy(ctx context.Context, s *source, copied *atomic.Int64, written chan<- string) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(copyThreads)
+	sharesDisk := s.broker != nil && sameFileSystem(s.dir, d.dir)
 	for _, e := range s.entries {
 		if e.Name == segment.PropertiesFile || running.Err() != nil {
 			continue
@@ -119,7 +123,7 @@ func (d *destination) copy(ctx context.Context, s *source, copied *atomic.Int64,
 			if s.linked[e.Name] {
 				return linkFile(from, to)
 			}
-			if err := copyFile(running, from, to, e, copied); err != nil {
+			if err := copyFile(running, from, to, e, copied, sharesDisk); err != nil {
 				return fmt.Errorf("copy %s: %w", e.Name, err)
 			}
 			if e.Size >= 1<<20 {
@@ -134,7 +138,7 @@ func (d *destination) copy(ctx context.Context, s *source, copied *atomic.Int64,
 	return ctx.Err()
 }
 
-func copyFile(ctx context.Context, from, to string, e entry, copied *atomic.Int64) error {
+func copyFile(ctx context.Context, from, to string, e entry, copied *atomic.Int64, sharesDisk bool) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return err
@@ -147,9 +151,18 @@ func copyFile(ctx context.Context, from, to string, e entry, copied *atomic.Int6
 	if err != nil {
 		return err
 	}
+	step := int64(chunkBytes)
+	ranges, writesEarly := vfs.FileOf(out).(vfs.RangeWriter)
+	writesEarly = writesEarly && sharesDisk && e.Size > minChunkBytes
+	if writesEarly {
+		step = minChunkBytes
+	}
 	for left := e.Size; left > 0 && err == nil; {
 		var n int64
-		n, err = io.CopyN(out, in, min(left, chunkBytes)) // in the kernel, where it can
+		n, err = io.CopyN(out, in, min(left, step)) // in the kernel, where it can
+		if err == nil && writesEarly {
+			step, err = writeChunk(ranges, e.Size-left, n)
+		}
 		left -= n
 		copied.Add(n)
 		if err == nil {
@@ -163,6 +176,17 @@ func copyFile(ctx context.Context, from, to string, e entry, copied *atomic.Int6
 		return err
 	}
 	return os.Chtimes(to, e.Modified, e.Modified)
+}
+
+// writeChunk sends a copied range to the disk of a running broker, whose syncs would otherwise wait
+// behind the whole file. It returns the size of the next chunk, which the disk writes in about chunkTime.
+func writeChunk(file vfs.RangeWriter, pos, size int64) (next int64, err error) {
+	start := time.Now()
+	err = file.WriteBack(pos, size)
+	if time.Since(start) < chunkTime {
+		return min(size*2, chunkBytes), err
+	}
+	return max(size/2, minChunkBytes), err
 }
 
 // syncPath syncs a file or a directory.

@@ -124,6 +124,8 @@ func (f *file) Truncate(size int64) error {
 	return f.osFile.Truncate(size)
 }
 
+func (f *file) Cached(pos int64) (cached, known bool) { return vfs.Cached(f.osFile, pos) }
+
 func (f *file) WriteBack(pos, size int64) error {
 	if ranges, ok := f.osFile.(vfs.RangeWriter); ok {
 		return ranges.WriteBack(pos, size)

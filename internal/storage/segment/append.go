@@ -93,6 +93,9 @@ func (l *Log) appendLocked(op *appendOp) (storage.Appended, error) {
 		l.warnResumed(b, now)
 	}
 	l.applyAppend(b, now, cfg)
+	if cfg.Flush != storage.FlushOS {
+		l.store.backlog.add(l, op.Writer, int64(len(b)), b.NextOffset())
+	}
 	if cfg.Flush != storage.FlushAlways {
 		l.advanceHW(b.NextOffset(), l.segments())
 		op.grown = int64(len(b))

@@ -37,6 +37,9 @@ type queuedCommit struct {
 // maxOwnSyncs logs are about to commit. Counting would miss that if each fsync ends early.
 func (c *commitQueues) sync(l *Log, amongMany bool) error {
 	if !l.mayShareFlush() {
+		if l.hasLargeAppend() {
+			l.writeEarly(l.store.backlog.mainWriter(l))
+		}
 		return l.sync(true)
 	}
 	q, synced := c.enter(l, amongMany)

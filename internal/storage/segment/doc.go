@@ -92,7 +92,7 @@
 // Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
 // durable with one flush of the disk. The flusher groups the logs of a turn. Committers are
 // grouped by tenant, if many of them are busy or a request has many (commit_queue.go). New,
-// rolled and internal logs, large appends and files on another file system get their own sync.
+// rolled and internal logs, large unwritten appends and files on another file system get their own sync.
 // A failed write takes its log offline, and a failed commit of the journal the whole group.
 //
 // These are the ways to sync 200 files with a small append each, on loop-mounted images on
@@ -108,6 +108,23 @@
 // The Journal takes the last way. syncfs also writes what other programs and FlushOS have
 // left, and cannot say which file failed. A shared log would write everything twice, and
 // after a power failure it would hold records that earlier releases do not look for.
+//
+// # Sharing the disk
+//
+// An fsync waits behind all that is in the disk's queue, and adds its whole file to it. Three rules
+// keep a tenant that outruns the disk from delaying the syncs of others:
+//
+//  1. Large reads and writes go to the disk in steps, for which tenants take turns (turns.Disk). A
+//     log is written in that way before its fsync, and as soon as it has a few steps (early_write.go).
+//     So are the cleaner's files, and fetches of what is not cached (cold_read.go).
+//  2. A tenant's producers wait while it has more unwritten bytes than the disk writes for it in half
+//     an interval (admission.go).
+//  3. They also wait while one of its syncs is half an interval late, unless it has few unsynced
+//     bytes. That lets the sync of a single busy log reach its end.
+//
+// An early write makes nothing durable, and no sync relies on it. But the kernel reports a failed
+// write only once, so an early write holds syncMu, and its error takes the log offline.
+// Internal logs and writes under FlushOS take no turns.
 //
 // # Lost writes
 //
@@ -152,14 +169,15 @@
 //
 // # Lock order
 //
-//	Log.syncMu     held during a sync, the first use, a swap or a deletion of files
+//	Log.syncMu     held during a sync or early write, the first use, a swap or a deletion of files
 //	Log.mu         appends, rolls and the segment list; held during writes
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index
 //
 // Store.propsMu follows Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
-// come last. A slot of Store.syncs is taken between Log.syncMu and Log.mu.
+// come last. backlog.mu precedes only the locks of Store.turns. Slots of the flusher, and then
+// of Store.turns or Store.syncs, are taken between Log.syncMu and Log.mu.
 // Three paths go against this order and use TryLock: fileCache locks a segment to
 // close it, producer.Limiter locks another log to evict a producer, and a syncGroup
 // takes the syncMu of its logs while it has a slot.

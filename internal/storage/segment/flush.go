@@ -6,8 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/storage"
+	"kaasd/internal/tenant"
+	"kaasd/internal/turns"
 )
 
 const (
@@ -27,15 +31,15 @@ const (
 type flusher struct {
 	store *Store
 	turns int
-	slots chan struct{} // bounds the syncs of all turns together
+	slots *turns.Slots // bounds the syncs of all turns together
 }
 
 func newFlusher(s *Store) *flusher {
-	turns := min(max(s.o.FlushInterval/minFlushTurn, 1), maxFlushTurns)
-	return &flusher{store: s, turns: int(turns), slots: make(chan struct{}, flushConcurrency)}
+	n := min(max(s.o.FlushInterval/minFlushTurn, 1), maxFlushTurns)
+	return &flusher{store: s, turns: int(n), slots: turns.New(flushConcurrency)}
 }
 
-// run gives each turn its own goroutine, so that a slow sync does not delay the next turn.
+// run gives each flush its own goroutine, so that a slow log delays no other log's next sync.
 func (f *flusher) run(ctx context.Context) {
 	interval := f.store.o.FlushInterval
 	var wg sync.WaitGroup
@@ -48,7 +52,7 @@ func (f *flusher) run(ctx context.Context) {
 			tick := time.NewTicker(interval)
 			defer tick.Stop()
 			for ctx.Err() == nil {
-				f.flush(turn)
+				wg.Go(func() { f.flushUntilOnTime(ctx, turn) })
 				select {
 				case <-ctx.Done():
 				case <-tick.C:
@@ -59,17 +63,55 @@ func (f *flusher) run(ctx context.Context) {
 	wg.Wait()
 }
 
-// flush syncs the dirty logs of a turn. Under FlushOS it syncs only sealed segments, which
-// bounds recovery time.
+// flushUntilOnTime repeats a flush that took so long that its logs have missed the next one.
+func (f *flusher) flushUntilOnTime(ctx context.Context, turn int) {
+	for late := true; late && ctx.Err() == nil; {
+		start := time.Now()
+		f.flush(turn)
+		late = time.Since(start) >= f.store.o.FlushInterval
+	}
+}
+
+// flush syncs the dirty logs of a turn, except those that an earlier flush still has. Under FlushOS it
+// syncs only sealed segments, which bounds recovery time.
 func (f *flusher) flush(turn int) {
-	var small, others []*Log
-	for _, l := range f.store.drainDirty(func(l *Log) bool { return int(l.serial%uint32(f.turns)) == turn }) {
-		switch flush := l.cfg.Load().Flush; {
-		case flush == storage.FlushAlways && l.commit.repeatIfRunning():
+	due := f.store.drainDirty(func(l *Log) bool {
+		return int(l.serial%uint32(f.turns)) == turn && l.flushing.CompareAndSwap(false, true)
+	})
+	var ready []*Log
+	large := map[tenant.Name][]*Log{}
+	for _, l := range due {
+		switch {
+		case l.cfg.Load().Flush == storage.FlushAlways && l.commit.repeatIfRunning():
 			// A sync from here would take the log's next batch out of its group.
-		case flush != storage.FlushOS && l.mayShareFlush():
-			small = append(small, l)
+			l.flushing.Store(false)
+		case l.hasLargeAppend():
+			writer := f.store.backlog.mainWriter(l)
+			large[writer] = append(large[writer], l)
 		default:
+			ready = append(ready, l)
+		}
+	}
+	var wg sync.WaitGroup
+	for writer, logs := range large {
+		wg.Go(func() {
+			// Once they are written, most of them can share a flush.
+			forEach(logs, func(l *Log) { l.writeEarly(writer) })
+			f.syncAll(logs)
+		})
+	}
+	f.syncAll(ready)
+	wg.Wait()
+	f.store.files.trim()
+}
+
+// syncAll syncs logs, in groups where that is possible.
+func (f *flusher) syncAll(all []*Log) {
+	var small, others []*Log
+	for _, l := range all {
+		if l.cfg.Load().Flush != storage.FlushOS && l.mayShareFlush() {
+			small = append(small, l)
+		} else {
 			others = append(others, l)
 		}
 	}
@@ -77,7 +119,7 @@ func (f *flusher) flush(turn int) {
 		small, others = nil, append(others, small[0])
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { f.syncEach(others) })
+	f.syncEach(&wg, others)
 	// One group at a time leaves the disk's queue to the writes that a client waits for.
 	for logs := range slices.Chunk(small, maxGroupLogs) {
 		f.store.awaitSyncSlot(func() any { return f })
@@ -88,23 +130,50 @@ func (f *flusher) flush(turn int) {
 				rest = append(rest, l)
 			}
 		}
-		wg.Go(func() { f.syncEach(rest) })
+		f.syncEach(&wg, rest)
 		group.commit()
 		f.store.syncs.Release()
+		for _, l := range group.logs {
+			l.flushing.Store(false)
+		}
 	}
 	wg.Wait()
-	f.store.files.trim()
 }
 
-// syncEach gives each log its own sync.
-func (f *flusher) syncEach(logs []*Log) {
-	var wg sync.WaitGroup
+// syncEach starts a sync for each log. The tenants take turns.
+func (f *flusher) syncEach(wg *sync.WaitGroup, all []*Log) {
+	byTenant := map[any][]*Log{}
+	for _, l := range all {
+		key := l.syncTenant()
+		byTenant[key] = append(byTenant[key], l)
+	}
+	for _, logs := range byTenant {
+		wg.Go(func() { forEach(logs, f.syncAlone) })
+	}
+}
+
+func (f *flusher) syncAlone(l *Log) {
+	defer l.flushing.Store(false)
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
+	l.catchUp() // the long part needs no slot
+	key := l.syncTenant()
+	if turn := f.slots.Acquire(func() any { return key }); turn != nil {
+		<-turn
+	}
+	defer f.slots.Release()
+	_ = l.syncLocked(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
+}
+
+// forEach calls do for up to flushConcurrency logs at once.
+func forEach(logs []*Log, do func(*Log)) {
+	var g errgroup.Group
+	g.SetLimit(flushConcurrency)
 	for _, l := range logs {
-		f.slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-f.slots }()
-			l.sync(l.cfg.Load().Flush != storage.FlushOS) // sync logs its errors
+		g.Go(func() error {
+			do(l)
+			return nil
 		})
 	}
-	wg.Wait()
+	_ = g.Wait()
 }

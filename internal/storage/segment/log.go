@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,12 +39,14 @@ type Log struct {
 	positions       *positionCache                 // set before segs
 	failed          atomic.Pointer[failure]        // non-nil once the log is offline
 	dirty           atomic.Bool                    // in Store.dirty
+	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
 	retentionQueued atomic.Bool                    // in Store.rolled
 
 	waiters storage.WaiterSet
 	commit  committer
+	backlog logBacklog
 
-	syncMu       sync.Mutex // held during a sync; taken before mu
+	syncMu       orderedMutex // held during a sync or an early write; taken before mu
 	mu           sync.Mutex
 	id           kafka.TopicID
 	checkpointed *checkpointEntry // read at startup; may be nil
@@ -180,6 +183,7 @@ func (l *Log) logger() *zap.Logger {
 // fail takes the log offline. The first error wins.
 func (l *Log) fail(err error) {
 	if l.failed.CompareAndSwap(nil, &failure{err}) {
+		l.store.backlog.remove(l, math.MaxInt64)
 		l.waiters.Wake()
 	}
 }
@@ -203,6 +207,9 @@ func (l *Log) Configure(c storage.Config) {
 	l.cfg.Store(&c)
 	l.usage.SetHolding(c.Holding)
 	l.countUsage()
+	if c.Flush == storage.FlushOS { // no sync will come
+		l.store.backlog.remove(l, math.MaxInt64)
+	}
 	if l.state != nil {
 		l.producers.SetHolding(c.Holding)
 	}

@@ -29,6 +29,9 @@ const recoverThreads = 16
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	s := newStore(o, log)
 	s.live = true
+	if !o.NoTurns {
+		s.turns = turns.NewDisk()
+	}
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)
 	}
@@ -44,6 +47,7 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 		return nil, err
 	}
 	s.metrics = newMetrics(reg)
+	s.registerBacklog(reg)
 	s.cleaner = compact.NewCleaner(s.cleanableLogs, s.log, reg)
 	if s.clean {
 		err = s.reportMissingDirs()
@@ -63,7 +67,7 @@ func newStore(o Options, log *zap.Logger) *Store {
 	open := &fileCache{max: o.MaxOpenSegments, hardLimit: o.OpenSegmentsHardLimit}
 	o.FS = evictingFS{o.FS, open}
 	open.fs = o.FS
-	return &Store{
+	s := &Store{
 		o:         o,
 		log:       log.Named("storage"),
 		files:     open,
@@ -82,6 +86,8 @@ func newStore(o Options, log *zap.Logger) *Store {
 		dirty:     map[*Log]struct{}{},
 		lost:      map[kafka.TopicPartition]*checkpointEntry{},
 	}
+	s.backlog = backlog{store: s, accounts: map[turns.Tenant]*account{}}
+	return s
 }
 
 // open reads the checkpoint and meta.properties and starts a new leader epoch.

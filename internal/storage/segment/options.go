@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -34,6 +35,9 @@ type Options struct {
 	MaxOpenSegments       int // idle segment files are closed above this count
 	OpenSegmentsHardLimit int // at this count, appends sync and close a file before opening one; 0 disables
 	ColdThreads           int // maximum concurrent reads of old segments
+
+	NoTurns           bool  // tenants.turns excludes the disk: nothing is written early, and no producer waits
+	MaxUnwrittenBytes int64 // what producers may have in the page cache together; see MaxUnwritten
 
 	// Memory budgets in bytes, from limit.Budgets.
 	IndexCacheBytes int64
@@ -74,10 +78,15 @@ func DefaultOptions() Options {
 		IndexCacheBytes:       budgets.IndexCache,
 		ProducerBytes:         budgets.Producers,
 		ReadBufferBytes:       budgets.ReadBuffers,
+		MaxUnwrittenBytes:     MaxUnwritten(0),
 		ColdThreads:           32,
 		StrictTopics:          []string{"__kaasd_metadata"},
 	}
 }
+
+// MaxUnwritten derives Options.MaxUnwrittenBytes from memory.limit (0 if unknown). From about a tenth
+// of a container's memory on, Linux writes dirty pages itself, and fills the disk's queue with them.
+func MaxUnwritten(memoryLimit int64) int64 { return cmp.Or(memoryLimit/12, 1<<30) }
 
 // maxOpenSegments derives the file cache size from the descriptor limit (0 if unknown).
 // It takes the 3/16 that accepted and rejected connections leave.

@@ -119,7 +119,7 @@ func (l *Log) slice(seg *segment, r storage.Read, cold bool) (*records, error) {
 		return nil, err
 	}
 	l.positions.put(seg, next, from+size)
-	return &records{store: l.store, seg: seg, file: file, pos: from, size: size, next: next, cold: cold}, nil
+	return &records{store: l.store, seg: seg, file: file, pos: from, size: size, next: next, cold: cold, reader: r.Reader}, nil
 }
 
 // extent returns the position, size and next offset of the requested range. If the index

@@ -1,7 +1,6 @@
 package segment
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +22,8 @@ type records struct {
 	size  int64
 	next  int64 // offset after the last record
 	cold  bool  // older than the last two segments, so probably not in the page cache
+
+	reader storage.Reader // may be nil
 }
 
 var _ storage.Records = (*records)(nil)
@@ -62,7 +63,9 @@ func (r *records) Headers() iter.Seq2[record.Batch, error] {
 
 func (r *records) WriteTo(w io.Writer) (int64, error) {
 	part := storage.FileRange{File: r.file, Name: r.seg.logPath, Pos: r.pos, Size: r.size, Buffers: r.store.buffers}
-	if r.cold {
+	if r.reader != nil && r.store.readTakesTurns(r.file, r.pos, r.size, r.cold) {
+		part.File = (*uncachedFile)(r)
+	} else if r.cold {
 		part.File = (*coldFile)(r)
 	}
 	n, err := part.WriteTo(w)
@@ -70,14 +73,4 @@ func (r *records) WriteTo(w io.Writer) (int64, error) {
 		r.store.metrics.errors.WithLabelValues("read").Inc()
 	}
 	return n, err
-}
-
-// coldFile bounds the threads that block on the disk. It rules out sendfile, which does
-// not reveal whether it waits for the disk or the client.
-type coldFile records
-
-func (f *coldFile) ReadAt(p []byte, pos int64) (int, error) {
-	_ = f.store.cold.Acquire(context.Background(), 1) // fails only on cancellation
-	defer f.store.cold.Release(1)
-	return f.file.ReadAt(p, pos)
 }

@@ -19,6 +19,7 @@ type replacement struct {
 	file   vfs.File
 	buf    []byte // batches that follow the written bytes
 	size   int64  // bytes written
+	sent   int64  // bytes sent to the disk
 	index  *index
 	aborts abortIndex
 }
@@ -78,7 +79,21 @@ func (r *replacement) write(p []byte) error {
 	}
 	n, err := r.file.WriteAt(p, r.size)
 	r.size += int64(n)
-	return err
+	if err != nil {
+		return err
+	}
+	return r.writeEarly()
+}
+
+// writeEarly keeps the final sync from putting a whole segment in the disk's queue.
+func (r *replacement) writeEarly() error {
+	s := r.l.store
+	if !r.l.takesTurns() || r.size-r.sent < earlySteps*s.turns.Speed().Step {
+		return nil
+	}
+	from := r.sent
+	r.sent = r.size
+	return s.writeInTurns(r.l.cfg.Load().Holding.Tenant(), r.file, from, r.size, func(int64) bool { return true })
 }
 
 // commit puts the synced file in place of the old segments. The caller holds syncMu.

@@ -48,6 +48,7 @@ type segment struct {
 
 	size       atomic.Int64 // bytes of whole batches
 	flushed    atomic.Int64 // size at the start of the last fsync; only an estimate of the work
+	written    atomic.Int64 // the same for early writes
 	visible    atomic.Int64 // bytes that consumers may read; see setVisible
 	visibleEnd atomic.Int64 // offset after the visible bytes; -1 during an update
 	next       atomic.Int64 // offset after the last batch

@@ -53,7 +53,9 @@ type Store struct {
 	cleaner   *compact.Cleaner
 	disk      *disk
 	syncs     *turns.Slots // limits concurrent fsyncs
-	journal   vfs.Journal  // nil if logs cannot share a flush
+	turns     *turns.Disk  // for large reads and writes; nil if tenants take no turns
+	backlog   backlog
+	journal   vfs.Journal // nil if logs cannot share a flush
 	queues    commitQueues
 	cold      *semaphore.Weighted // limits concurrent reads of old segments
 	reclaims  *semaphore.Weighted // limits concurrent reclaimDescriptor calls
@@ -122,7 +124,7 @@ func (l *Log) adoptID(id kafka.TopicID) error {
 
 // newLog returns an unloaded log. Its retention is unlimited until it is configured.
 func (s *Store) newLog(tp kafka.TopicPartition, id kafka.TopicID) *Log {
-	l := &Log{store: s, tp: tp, id: id, serial: s.serials.Add(1)}
+	l := &Log{store: s, tp: tp, id: id, serial: s.serials.Add(1), syncMu: make(orderedMutex, 1)}
 	l.cfg.Store(&unconfigured)
 	l.firstUnstable.Store(producer.Stable)
 	return l

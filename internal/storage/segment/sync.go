@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"path"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/turns"
@@ -37,6 +39,9 @@ func (l *Log) sync(active bool) error {
 
 // syncLocked is sync for callers that hold syncMu.
 func (l *Log) syncLocked(active bool) error {
+	if active {
+		l.catchUp()
+	}
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
@@ -86,7 +91,7 @@ func (l *Log) syncTenant() any {
 	if l.tp.IsInternal() {
 		return turns.Urgent
 	}
-	return l.cfg.Load().Holding.Tenant()
+	return l.store.backlog.mainWriter(l)
 }
 
 // requeueJob restores the dirty flags after a transient error. Such errors come from
@@ -96,6 +101,7 @@ func (l *Log) requeueJob(j syncJob, err error) error {
 	l.dirDirty = l.dirDirty || j.dirDirty
 	l.parentDirty = l.parentDirty || j.parentDirty
 	l.store.markDirty(l)
+	l.store.backlog.postpone(l)
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return l.report("sync", err)
 	}
@@ -116,6 +122,7 @@ func (l *Log) takeJob(active bool) syncJob {
 	}
 	if active && l.recoveryPoint < j.end {
 		j.active = j.last
+		l.store.backlog.beginSync(l, j.end)
 	}
 	l.dirDirty, l.parentDirty = false, false
 	return j
@@ -124,6 +131,7 @@ func (l *Log) takeJob(active bool) syncJob {
 // runJob performs the I/O of a sync. The caller holds syncMu from takeJob to finishJob.
 func (l *Log) runJob(j syncJob) error {
 	defer l.store.metrics.syncedAlone.Inc()
+	defer prometheus.NewTimer(l.store.metrics.syncTime).ObserveDuration()
 	fsys, dir := l.store.o.FS, l.dir()
 	for _, s := range j.pending {
 		if err := l.syncSealed(s); err != nil {
@@ -181,7 +189,7 @@ func (s *segment) sync() error {
 	}
 	defer s.release()
 	if ranges, ok := file.(vfs.RangeWriter); ok {
-		if err := writeBack(ranges, s.flushed.Load(), s.size.Load); err != nil {
+		if err := writeBack(ranges, s.writtenTo(), s.size.Load); err != nil {
 			return err
 		}
 	}
@@ -201,6 +209,7 @@ func syncFile(fsys vfs.FS, name string) error {
 // visible. The caller holds mu.
 func (l *Log) finishJob(j syncJob) int64 {
 	l.recoveryPoint = max(l.recoveryPoint, j.end)
+	l.store.backlog.remove(l, l.recoveryPoint)
 	l.pending = append([]sealed(nil), l.pending[len(j.pending):]...)
 	for _, s := range j.pending {
 		s.seg.pin(false)

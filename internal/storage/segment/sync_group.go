@@ -3,6 +3,7 @@ package segment
 import (
 	"cmp"
 	"path"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -12,7 +13,7 @@ import (
 // These bound how long a log waits for the other logs of its group.
 const (
 	maxGroupLogs = 256
-	// A log with more unsynced bytes costs the disk mainly bandwidth, which sharing does not save.
+	// A log with more unwritten bytes costs the disk mainly bandwidth, which sharing does not save.
 	maxSharedBytes = 64 << 10
 )
 
@@ -43,8 +44,8 @@ func (l *Log) mayShareFlush() bool {
 		return false
 	}
 	active := list[len(list)-1]
-	unsynced := active.size.Load() - active.flushed.Load()
-	return unsynced > 0 && unsynced <= maxSharedBytes
+	size := active.size.Load()
+	return size > active.flushed.Load() && size-active.writtenTo() <= maxSharedBytes
 }
 
 // syncGroup is a set of logs that share one flush of the disk. Its user holds one of
@@ -55,6 +56,7 @@ type syncGroup struct {
 	jobs  []syncJob
 	files []vfs.File // acquired from the active segments
 	errs  []error    // of the files that have been written
+	start time.Time  // of the first write
 }
 
 // add adds l, or returns false if that needs a sync of its own.
@@ -80,7 +82,7 @@ func (g *syncGroup) addJob(l *Log) bool {
 	if len(l.pending) > 0 || l.dirDirty || l.parentDirty {
 		return false
 	}
-	j := l.takeJob(true) // without those flags it changes nothing, so it can be dropped
+	j := l.takeJob(true) // without those flags it can be dropped
 	if j.active == nil {
 		return false
 	}
@@ -102,6 +104,7 @@ func (g *syncGroup) addJob(l *Log) bool {
 // write sends the logs that were added since the last call to the disk.
 func (g *syncGroup) write() {
 	if added := g.files[len(g.errs):]; len(added) > 0 {
+		g.start = cmp.Or(g.start, time.Now())
 		g.errs = append(g.errs, g.store.journal.Write(added)...)
 	}
 }
@@ -113,6 +116,7 @@ func (g *syncGroup) commit() {
 	}
 	g.write()
 	commitErr := g.store.journal.Commit(g.files)
+	g.store.metrics.syncTime.Observe(time.Since(g.start).Seconds())
 	if len(g.logs) == 1 {
 		g.store.metrics.syncedAlone.Inc()
 	} else {

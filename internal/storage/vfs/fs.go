@@ -64,6 +64,19 @@ type RangeWriter interface {
 	WriteBack(pos, size int64) error
 }
 
+// CacheProber is a File that may know which of its bytes can be read without the disk.
+type CacheProber interface {
+	Cached(pos int64) (cached, known bool)
+}
+
+// Cached reports whether the byte at pos is in the page cache, if f knows that.
+func Cached(f File, pos int64) (cached, known bool) {
+	if prober, ok := f.(CacheProber); ok {
+		return prober.Cached(pos)
+	}
+	return false, false
+}
+
 // ReadFile reads a whole file of at most limit bytes.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	f, err := fsys.Open(name)

@@ -189,6 +189,9 @@ func statfs(name string) (st syscall.Statfs_t, err error) {
 
 type osFile struct{ *os.File }
 
+// FileOf returns f as a file of OS.
+func FileOf(f *os.File) File { return osFile{f} }
+
 func (f osFile) Size() (int64, error) {
 	info, err := f.Stat()
 	if err != nil {

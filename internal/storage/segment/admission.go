@@ -1,0 +1,130 @@
+package segment
+
+import (
+	"container/list"
+	"time"
+
+	"kaasd/internal/turns"
+)
+
+const (
+	// minBacklog is what any tenant may have unsynced, however slow the disk is.
+	minBacklog = 4 << 20
+	// maxLateBacklog is the most that a tenant may have unsynced while one of its syncs is late. It does
+	// not depend on early writes, which some file systems ignore and some disks only cache.
+	maxLateBacklog = 16 << 20
+
+	// minSlack keeps a short flush interval from holding back producers on a disk that keeps up.
+	minSlack = 250 * time.Millisecond
+
+	// reserveTime is how long a request keeps its room after its wait. A slow sender then loses it.
+	reserveTime = 250 * time.Millisecond
+)
+
+// backlogLimits are the current bounds of each account.
+type backlogLimits struct {
+	turns.DiskSpeed
+	unwritten int64         // bytes
+	late      time.Duration // the age of a batch whose sync is late
+}
+
+// limits gives each tenant what the disk writes for it in half a flush interval. The caller holds mu.
+func (b *backlog) limits() backlogLimits {
+	o := &b.store.o
+	speed := b.store.turns.Speed()
+	ofDisk := speed.Rate / max(speed.Tenants, float64(b.held)) * o.slack().Seconds()
+	ofMemory := o.MaxUnwrittenBytes / int64(max(b.writing, b.held, 1))
+	each := int64(min(ofDisk, float64(ofMemory)))
+	return backlogLimits{DiskSpeed: speed, unwritten: max(each, minBacklog), late: o.lateAfter()}
+}
+
+func (o *Options) slack() time.Duration { return max(o.FlushInterval/2, minSlack) }
+
+// lateAfter returns the age from which a batch should have been synced.
+func (o *Options) lateAfter() time.Duration {
+	const forever = 365 * 24 * time.Hour // prevents an overflow
+	return min(o.FlushInterval, forever) + min(o.slack(), forever)
+}
+
+// isAhead reports whether the tenant must wait for the disk.
+func (a *account) isAhead(limits backlogLimits) bool {
+	if a.unwritten+a.reserved >= limits.unwritten {
+		return true
+	}
+	isLarge := a.unsynced >= min(limits.unwritten, maxLateBacklog)
+	return isLarge && time.Since(a.runs.Front().Value.(*run).since) > limits.late
+}
+
+// heldRequest is a Produce request that has had to wait.
+type heldRequest struct {
+	account *account
+	size    int64
+	turn    chan struct{}
+	place   *list.Element // in account.waiting, until its turn
+	expiry  *time.Timer   // set while it counts in account.reserved
+}
+
+// AdmitProduce implements handlers.Backlog. Appends themselves never wait, so a tenant exceeds its
+// bounds by the requests that were admitted together.
+func (s *Store) AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{}, done func()) {
+	if s.turns == nil || writer == (turns.Tenant{}) {
+		return nil, nil
+	}
+	b := &s.backlog
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.accounts[writer]
+	if !b.mustWait(a) {
+		a = b.accounts[withoutClientID(writer)] // see maxRuns
+		if writer.ClientID == "" || !b.mustWait(a) {
+			return nil, nil
+		}
+	}
+	r := &heldRequest{account: a, size: int64(size), turn: make(chan struct{})}
+	r.place = a.waiting.PushBack(r)
+	b.advance(a) // the limits may have changed since its last append
+	return r.turn, func() { b.release(r) }
+}
+
+func (b *backlog) mustWait(a *account) bool {
+	return a != nil && (a.waiting.Len() > 0 || a.isAhead(b.limits()))
+}
+
+func (b *backlog) setHeld(a *account, held bool) {
+	switch {
+	case held && !a.held:
+		b.held++
+	case !held && a.held:
+		b.held--
+	}
+	a.held = held
+}
+
+// admitWaiting ends the wait of as many requests as there is room for. The caller holds mu.
+func (b *backlog) admitWaiting(a *account, limits backlogLimits) {
+	for a.waiting.Len() > 0 && !a.isAhead(limits) {
+		r := a.waiting.Remove(a.waiting.Front()).(*heldRequest)
+		r.place = nil
+		a.reserved += r.size
+		r.expiry = time.AfterFunc(reserveTime, func() { b.release(r) })
+		close(r.turn)
+	}
+}
+
+// release gives up the place or the room of r. It may be called repeatedly.
+func (b *backlog) release(r *heldRequest) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case r.place != nil:
+		r.account.waiting.Remove(r.place)
+		r.place = nil
+	case r.expiry != nil:
+		r.expiry.Stop()
+		r.expiry = nil
+		r.account.reserved -= r.size
+	default:
+		return
+	}
+	b.advance(r.account)
+}

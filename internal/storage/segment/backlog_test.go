@@ -1,0 +1,264 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/turns"
+)
+
+func onEachDisk(t *testing.T, test func(d *slowStore, rate float64, partitions int32)) {
+	for rate, latency := range map[float64]time.Duration{60e6: 0, 1e9: 2 * time.Millisecond} {
+		for _, partitions := range []int32{1, 4, 32, 200} {
+			t.Run(fmt.Sprintf("%vMBps/%d", rate/1e6, partitions), func(t *testing.T) {
+				onSlowDisk(t, rate, latency, func(d *slowStore) { test(d, rate, partitions) })
+			})
+		}
+	}
+}
+
+func TestTenantThatOutrunsTheDiskSlowsOnlyItself(t *testing.T) {
+	onEachDisk(t, func(d *slowStore, rate float64, partitions int32) {
+		busy := d.busy("busy", partitions, 3*rate)
+		quiet, durable := d.quiet("quiet", storage.FlushInterval), d.quiet("durable", storage.FlushAlways)
+		time.Sleep(time.Second) // the store measures the disk
+		d.between("use of the disk", d.watch(6*time.Second, busy, quiet, durable)/rate, 0.9, 1.01)
+		d.atMost("the busy team's oldest record", busy.age, 3*time.Second)
+		d.atMost("the quiet team's oldest record", quiet.age, 1250*time.Millisecond)
+		d.atMost("a durable ack", time.Duration(durable.ack.Load()), 150*time.Millisecond)
+		d.neverWaited(quiet, durable)
+	})
+}
+
+func TestNobodyWaitsWhereTheDiskKeepsUp(t *testing.T) {
+	onEachDisk(t, func(d *slowStore, rate float64, partitions int32) {
+		large, small := d.busy("large", partitions, 0.6*rate), d.busy("small", 1, 0.15*rate)
+		d.watch(500*time.Millisecond, large)
+		d.between("ms of the longest wait while the disk is first measured", float64(large.ack.Load())/1e6, 0, 20)
+		large.waits.Store(0)
+		d.watch(4*time.Second, large, small)
+		d.neverWaited(large, small)
+	})
+}
+
+// The usual queue is shorter than this disk's latency.
+func TestDistantDiskIsFilled(t *testing.T) {
+	onSlowDisk(t, 200e6, 15*time.Millisecond, func(d *slowStore) {
+		d.busy("busy", 4, 600e6)
+		time.Sleep(2 * time.Second)
+		d.between("use of the disk", d.watch(6*time.Second)/200e6, 0.85, 1.01)
+	})
+}
+
+func TestBusyTenantsGetEqualParts(t *testing.T) {
+	for name, sameTopic := range map[string]bool{"own topics": false, "one topic": true} {
+		t.Run(name, func(t *testing.T) {
+			onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+				logs := d.topic("a", 32, storage.FlushInterval)
+				a := d.produce(newTeam("a"), logs, 40, 250_000, 600e6)
+				if !sameTopic {
+					logs = d.topic("b", 2, storage.FlushInterval)
+				}
+				b := d.produce(newTeam("b"), logs, 2, 250_000, 120e6)
+				quiet := d.produce(newTeam("quiet"), logs, 1, 1000, 50_000)
+				d.watch(20*time.Second, a, b)
+				d.between("the part of a", float64(a.bytes.Load())/float64(a.bytes.Load()+b.bytes.Load()), 0.4, 0.6)
+				d.atMost("the oldest record", max(a.age, b.age), 3*time.Second)
+				d.neverWaited(quiet)
+			})
+		})
+	}
+}
+
+func TestBacklogFollowsTheSpeedOfTheDisk(t *testing.T) {
+	onSlowDisk(t, 250e6, time.Millisecond, func(d *slowStore) {
+		busy, quiet := d.busy("busy", 32, 500e6), d.quiet("quiet", storage.FlushInterval)
+		time.Sleep(3 * time.Second)
+		d.slow.change(func() { d.slow.rate = 25e6 })
+		d.watch(8*time.Second, busy, quiet)
+		d.atMost("the quiet team's oldest record during the drop", quiet.age, 2*time.Second)
+		d.between("use of the slow disk", d.watch(5*time.Second, busy)/25e6, 0.9, 1.01)
+		d.atMost("the busy team's oldest record after the drop", busy.age, 3*time.Second)
+		d.slow.change(func() { d.slow.rate = 250e6 })
+		d.between("use of the recovered disk", d.watch(3*time.Second)/250e6, 0.9, 1.01)
+		d.neverWaited(quiet)
+	})
+}
+
+func TestStallStopsOnlyBusyProducers(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		busy, quiet := d.busy("busy", 8, 40e6), d.quiet("quiet", storage.FlushInterval)
+		time.Sleep(3 * time.Second)
+		d.slow.change(func() { d.slow.freeAt = time.Now().Add(10 * time.Second) })
+		d.watch(9900*time.Millisecond, busy, quiet)
+		d.between("MB accepted during the stall", float64(busy.bytes.Load())/1e6, 1, 40)
+		d.between("the quiet team's kB", float64(quiet.bytes.Load())/1e3, 490, 500)
+		d.between("the reported age", d.backlog.age().Seconds(), 9.9, 11.2)
+		d.watch(5*time.Second, busy)
+		d.between("MB/s after the stall", float64(busy.bytes.Load())/5e6, 32, 41)
+		d.neverWaited(quiet)
+	})
+}
+
+func TestNobodyWaitsWithoutSyncsOrTurns(t *testing.T) {
+	for flush, noTurns := range map[storage.Flush]bool{storage.FlushOS: false, storage.FlushInterval: true} {
+		onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+			busy := d.produce(newTeam("busy"), d.topic("busy", 4, flush), 8, 250_000, 200e6)
+			synced := d.watch(3*time.Second) > 0
+			if hasAge := d.backlog.age() > 0; synced != noTurns || hasAge != noTurns {
+				d.t.Errorf("mode %d: got writes=%t and age=%t, want %t", flush, synced, hasAge, noTurns)
+			}
+			d.neverWaited(busy)
+		}, func(o *Options) { o.NoTurns = noTurns })
+	}
+}
+
+func TestReplayTakesTurns(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		read := func(m *team, cached bool) {
+			file := &slowFile{disk: d.slow, cached: cached}
+			r := &records{store: d.Store, seg: &segment{}, file: file, size: 1 << 20, reader: m}
+			for ; d.ctx.Err() == nil; time.Sleep(time.Millisecond) {
+				n, _ := r.WriteTo(io.Discard)
+				m.bytes.Add(n)
+			}
+		}
+		replay, tail := newTeam("replay"), newTeam("tail")
+		for range 30 {
+			d.clients.Go(func() { read(replay, false) })
+		}
+		d.clients.Go(func() { read(tail, true) })
+		busy, durable := d.busy("busy", 8, 120e6), d.quiet("durable", storage.FlushAlways)
+		d.watch(10*time.Second, replay, busy, durable)
+		d.between("the replay's part", float64(replay.bytes.Load())/600e6, 0.4, 0.6)
+		d.atMost("the writer's oldest record", busy.age, 3*time.Second)
+		d.atMost("a durable ack", time.Duration(durable.ack.Load()), 70*time.Millisecond)
+		d.neverWaited(tail)
+	})
+}
+
+func TestCleanerTakesTurns(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		file := &slowFile{disk: d.slow}
+		output := &replacement{l: d.topic("compacted", 1, storage.FlushInterval)[0], file: file}
+		d.clients.Go(func() {
+			buf := make([]byte, 8<<20)
+			for d.ctx.Err() == nil {
+				n, err := cleanerFile{File: file, store: d.Store}.ReadAt(buf, 0)
+				if err := errors.Join(err, output.write(buf), file.Sync()); err != nil || n != len(buf) {
+					d.t.Errorf("copied %d bytes with error %v, want %d", n, err, len(buf))
+				}
+			}
+		})
+		durable := d.quiet("durable", storage.FlushAlways)
+		time.Sleep(time.Second)
+		d.between("use of the disk", d.watch(3*time.Second, durable)/60e6, 0.9, 1.01)
+		d.atMost("a durable ack", time.Duration(durable.ack.Load()), 70*time.Millisecond)
+	})
+}
+
+func TestLargeCommitsTakeTurns(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		d.produce(newTeam("busy"), d.topic("busy", 64, storage.FlushAlways), 64, 250_000, 1e9)
+		durable := d.quiet("durable", storage.FlushAlways)
+		d.between("use of the disk", d.watch(3*time.Second, durable)/60e6, 0.9, 1.01)
+		d.atMost("a durable ack", time.Duration(durable.ack.Load()), 70*time.Millisecond)
+	})
+}
+
+// appendMiB appends without admission.
+func (d *slowStore) appendMiB(l *Log, writer turns.Tenant, n int) {
+	b := batch(1, 0, strings.Repeat("x", 1<<20))
+	for range n {
+		_, err := l.AppendWith(b, noon, storage.AppendOptions{Writer: writer})
+		must(d.t, err)
+	}
+}
+
+// As on Linux, only one call reports the error. A sync that began later would finish before it.
+func TestFailedEarlyWriteIsAFailedSync(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		var reported atomic.Bool
+		d.slow.onWriteBack = func() error {
+			if reported.Swap(true) {
+				return nil
+			}
+			time.Sleep(200 * time.Millisecond)
+			return errInjected
+		}
+		l := d.topic("busy", 1, storage.FlushInterval)[0]
+		d.appendMiB(l, newTeam("busy").writer, 2)
+		time.Sleep(50 * time.Millisecond)
+		if !reported.Load() {
+			d.t.Error("nothing was written early")
+		}
+		if err := l.Sync(d.ctx); !errors.Is(err, errInjected) || !errors.Is(d.Healthy(), errInjected) {
+			d.t.Errorf("got %v from Sync and %v from Healthy, want the error of the write", err, d.Healthy())
+		}
+	})
+}
+
+func isClosed(turn <-chan struct{}) bool {
+	select {
+	case <-turn:
+		return true
+	default:
+		return false
+	}
+}
+
+// The disk is stalled, so only the change itself can end a wait.
+func TestWaitsEndIfNoSyncWillCome(t *testing.T) {
+	for name, change := range map[string]func(*Log){
+		"offline":      func(l *Log) { l.fail(errInjected) },
+		"log.flush=os": func(l *Log) { l.Configure(unconfigured) },
+		"full disk": func(l *Log) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			_ = l.requeueJob(syncJob{}, vfs.ErrFull)
+		},
+	} {
+		onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+			d.slow.freeAt = time.Now().Add(10 * time.Second)
+			l, writer := d.topic("busy", 1, storage.FlushInterval)[0], newTeam("busy").writer
+			d.appendMiB(l, writer, 8)
+			_, abandon := d.AdmitProduce(writer, 8<<20)
+			first, _ := d.AdmitProduce(writer, 8<<20)
+			second, _ := d.AdmitProduce(writer, 8<<20)
+			abandon()
+			check := func(when string, wantFirst, wantSecond bool) {
+				synctest.Wait()
+				if a, b := isClosed(first), isClosed(second); a != wantFirst || b != wantSecond {
+					d.t.Errorf("%s, %s: got turns %t and %t, want %t and %t", name, when, a, b, wantFirst, wantSecond)
+				}
+			}
+			check("before", false, false)
+			change(l)
+			check("with room for one", true, false)
+			time.Sleep(reserveTime)
+			check("after the first has not used its room", true, true)
+		}, func(o *Options) { o.MaxUnwrittenBytes = 8 << 20 })
+	}
+}
+
+func TestChangingClientIDsShareABacklog(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		l := d.topic("busy", 1, storage.FlushInterval)[0]
+		for i := range maxRuns + 5 {
+			d.appendMiB(l, turns.Tenant{User: "ANONYMOUS", ClientID: fmt.Sprint(i)}, 1)
+		}
+		turn, _ := d.AdmitProduce(turns.Tenant{User: "ANONYMOUS", ClientID: "new"}, 1)
+		synctest.Wait()
+		if got := len(d.backlog.accounts); got != maxRuns+1 || turn == nil {
+			d.t.Errorf("got %d accounts and turn %v, want %d and a wait", got, turn, maxRuns+1)
+		}
+	}, func(o *Options) { o.MaxUnwrittenBytes = minBacklog })
+}

@@ -1,0 +1,221 @@
+package segment
+
+import (
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
+)
+
+// earlySteps is the number of steps from which a log is written without waiting for its sync.
+const earlySteps = 4
+
+func (r *run) isLarge(limits backlogLimits) bool { return r.unwritten >= earlySteps*limits.Step }
+
+func (a *account) isHalfFull(limits backlogLimits) bool { return a.unwritten >= limits.unwritten/2 }
+
+// offer queues the run for an early write, unless its log is about to be written anyway.
+func (r *run) offer(limits backlogLimits) {
+	l := r.log
+	if r.unwritten == 0 || l.backlog.writing || !l.takesTurns() || l.cfg.Load().Flush == storage.FlushAlways {
+		return
+	}
+	if r.inToWrite == nil {
+		r.inToWrite = r.account.toWrite.PushBack(r)
+	}
+	if r.isLarge(limits) && !r.account.isHalfFull(limits) {
+		r.account.toWrite.MoveToFront(r.inToWrite)
+	}
+}
+
+func (r *run) withdraw() {
+	if r.inToWrite != nil {
+		r.account.toWrite.Remove(r.inToWrite)
+		r.inToWrite = nil
+	}
+}
+
+// startWrites starts the early writes of a. Small runs cost the disk an operation each, so they wait
+// for their sync unless the tenant is halfway to its limit. The caller holds mu.
+func (b *backlog) startWrites(a *account, limits backlogLimits) {
+	for a.toWrite.Len() > 0 && a.writes <= limits.Depth {
+		r := a.toWrite.Front().Value.(*run)
+		if !r.isLarge(limits) && !a.isHalfFull(limits) {
+			return
+		}
+		r.withdraw()
+		if r.log.backlog.writing { // endWrite offers it again
+			continue
+		}
+		r.log.backlog.writing = true
+		if a.writes == 0 {
+			b.writing++
+		}
+		a.writes++
+		go func() {
+			if !b.store.startTask() { // the shutdown syncs the log
+				return
+			}
+			defer b.store.endTask()
+			r.log.writeEarly(r.tenant())
+			b.endWrite(a, r.log)
+		}()
+	}
+}
+
+func (b *backlog) endWrite(a *account, l *Log) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l.backlog.writing = false
+	a.writes--
+	if a.writes == 0 {
+		b.writing--
+	}
+	limits := b.limits()
+	for _, r := range l.backlog.runs {
+		r.offer(limits)
+		b.startWrites(r.account, limits)
+	}
+	b.advance(a)
+}
+
+// takesTurns reports whether large writes of the log go through Store.turns.
+func (l *Log) takesTurns() bool {
+	return l.store.turns != nil && !l.tp.IsInternal() && l.cfg.Load().Flush != storage.FlushOS
+}
+
+// writeEarly sends what the log has now to the disk.
+func (l *Log) writeEarly(payer tenant.Name) {
+	// The kernel reports a failed write once. A sync beside this write could therefore succeed, and
+	// acknowledge lost batches before the log is offline.
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
+	l.writePass(payer)
+}
+
+// catchUp writes the log until little is left for an fsync, which would put all of that in the disk's
+// queue at once. A producer that keeps ahead of it is held back once the sync is late. The caller
+// holds syncMu.
+func (l *Log) catchUp() {
+	if !l.takesTurns() {
+		return
+	}
+	start := time.Now()
+	little := l.store.turns.Speed().Step
+	for l.unwritten() > little && time.Since(start) < 2*l.store.o.lateAfter() {
+		passStart := time.Now()
+		l.writePass(l.store.backlog.mainWriter(l))
+		speed := l.store.turns.Speed()
+		little = speed.Step
+		// A short pass is mostly the disk's latency, so another one would leave just as much.
+		if queue := speed.Step * int64(speed.Depth); time.Since(passStart).Seconds()*speed.Rate < float64(queue) {
+			little = queue
+		}
+	}
+}
+
+// hasLargeAppend reports whether the active segment needs an early write before its sync. Many such
+// syncs at once would fill the disk's queue.
+func (l *Log) hasLargeAppend() bool {
+	list := l.segments()
+	return l.takesTurns() && len(list) > 0 && unwrittenOf(list[len(list)-1:]) > maxSharedBytes
+}
+
+// writePass writes the unsynced segments up to their present size. An error takes the log offline.
+// The caller holds syncMu.
+func (l *Log) writePass(payer tenant.Name) {
+	report := func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.store.backlog.setUnwritten(l, payer, unwrittenOf(l.unsyncedSegments()))
+		return l.failed.Load() == nil
+	}
+	l.mu.Lock()
+	list := l.unsyncedSegments()
+	l.mu.Unlock()
+	for _, seg := range list {
+		from, to := seg.writtenTo(), seg.size.Load()
+		seg.written.Store(from)
+		// If the segment is deleted or cannot be opened, its sync deals with that.
+		if file, err := seg.acquire(); err == nil {
+			err = l.store.writeInTurns(payer, file, from, to, func(bytes int64) bool {
+				seg.written.Add(bytes)
+				return report()
+			})
+			seg.release()
+			if err != nil && l.failed.Load() == nil {
+				_ = l.failPermanently("sync", err) // the kernel has dropped the data, and no fsync will say so
+			}
+		}
+		seg.written.Store(to)
+	}
+	report()
+}
+
+// writeInTurns writes a range of a file to the disk, in as many steps at once as the tenant gets.
+// It calls progress after each, perhaps concurrently, and stops if that returns false.
+func (s *Store) writeInTurns(payer tenant.Name, file vfs.File, from, to int64, progress func(bytes int64) bool) error {
+	ranges, ok := file.(vfs.RangeWriter)
+	if !ok {
+		return nil
+	}
+	var steps errgroup.Group
+	var stop atomic.Bool
+	for from < to && !stop.Load() {
+		step := s.turns.Begin(payer)
+		pos, size := from, s.turns.Speed().Step
+		if to-pos < size*3/2 {
+			size = to - pos
+		} else {
+			size -= pos % stepAlignment
+		}
+		from += size
+		steps.Go(func() error {
+			err := ranges.WriteBack(pos, size)
+			step.End(size)
+			if err != nil || !progress(size) {
+				stop.Store(true)
+			}
+			return err
+		})
+	}
+	return steps.Wait()
+}
+
+// stepAlignment is the largest page size. A step that shared a page with the previous one would wait
+// for that one before it starts.
+const stepAlignment = 64 << 10
+
+// unsyncedSegments returns the segments of the next sync. The caller holds mu.
+func (l *Log) unsyncedSegments() (list []*segment) {
+	if l.state == nil || l.failed.Load() != nil {
+		return nil
+	}
+	for _, s := range l.pending {
+		list = append(list, s.seg)
+	}
+	if last := l.last(); last != nil && l.recoveryPoint < l.end.Load() {
+		list = append(list, last)
+	}
+	return list
+}
+
+// unwritten estimates the bytes that have not been sent to the disk.
+func (l *Log) unwritten() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return unwrittenOf(l.unsyncedSegments())
+}
+
+func unwrittenOf(list []*segment) (bytes int64) {
+	for _, s := range list {
+		bytes += s.size.Load() - s.writtenTo()
+	}
+	return bytes
+}
+
+func (s *segment) writtenTo() int64 { return max(s.flushed.Load(), s.written.Load()) }

@@ -1,0 +1,182 @@
+package turns
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// queueDelay is how long the disk needs for the steps in its queue, apart from its own latency.
+	// An fsync waits for that queue about three times.
+	queueDelay = 10 * time.Millisecond
+	maxLatency = 50 * time.Millisecond // more is a stall, or the queue of another program
+
+	// Cloud volumes count up to 256 KiB as one operation, so a smaller step would waste their limit.
+	minStep = 256 << 10
+	maxStep = 4 << 20
+
+	minDepth   = 2 // one step keeps the disk busy while the next one starts
+	usualDepth = 4 // steps grow before their number does
+	maxDepth   = 32
+
+	assumedRate = 128 << 20 // bytes per second, until the disk has been measured
+	cacheRate   = 20 << 30  // a faster step has not reached the disk
+
+	sampleTime    = 100 * time.Millisecond
+	probeInterval = time.Second
+	keptLatencies = 5
+)
+
+// Disk is a set of Slots for large reads and writes, which callers divide into steps. Small and
+// urgent I/O takes no slot, and finds the disk's queue short. It is safe for concurrent use.
+//
+// It measures the disk's rate while steps are in progress, and its latency from steps that find
+// it idle. The slots then hold what the disk does in queueDelay plus twice its latency. If that is
+// too little to fill the disk, steps take only the latency, and the next sample doubles the rate.
+type Disk struct {
+	slots *Slots
+
+	mu        sync.Mutex // precedes Slots.mu
+	speed     DiskSpeed
+	running   int             // steps
+	changed   time.Time       // when running last did
+	latencies []time.Duration // the last keptLatencies
+	probed    time.Time       // when a step last found the disk idle
+	sample    diskSample
+}
+
+// DiskSpeed is what a Disk has measured, and the steps that suit it.
+type DiskSpeed struct {
+	Rate    float64 // bytes per second
+	Tenants float64 // Rate divided by the rate of the busiest tenant
+	Step    int64   // bytes
+	Depth   int     // steps at once
+}
+
+// diskSample adds up the steps that have ended since the last change of speed.
+type diskSample struct {
+	busy     time.Duration // with at least one step in progress
+	took     time.Duration
+	steps    int64
+	bytes    int64
+	byTenant map[any]int64
+	waited   bool // a step found no free slot
+}
+
+// Step is a read or a write that has a slot.
+type Step struct {
+	disk   *Disk
+	tenant any
+	start  time.Time
+	alone  bool
+}
+
+// NewDisk returns a Disk that has measured nothing.
+func NewDisk() *Disk {
+	return &Disk{
+		slots:  New(usualDepth),
+		speed:  DiskSpeed{Rate: assumedRate, Tenants: 1, Step: minStep, Depth: usualDepth},
+		sample: diskSample{byTenant: map[any]int64{}},
+	}
+}
+
+// Speed returns the current estimate.
+func (d *Disk) Speed() DiskSpeed {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.speed
+}
+
+// Begin waits for a turn of tenant, a comparable value. The caller must call End, and wait for
+// nothing but the disk until then.
+func (d *Disk) Begin(tenant any) Step {
+	turn := d.slots.Acquire(func() any { return tenant })
+	if turn != nil {
+		<-turn
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	step := Step{disk: d, tenant: tenant, start: time.Now(), alone: d.running == 0}
+	d.addRunning(1, step.start)
+	d.sample.waited = d.sample.waited || turn != nil
+	if step.alone {
+		d.probed = step.start
+	}
+	d.resize(step.start)
+	return step
+}
+
+// End frees the slot of a step that has moved bytes.
+func (s Step) End(bytes int64) {
+	d := s.disk
+	defer d.slots.Release()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	d.addRunning(-1, now)
+	took := now.Sub(s.start)
+	if bytes == 0 || float64(bytes) > cacheRate*took.Seconds() {
+		return
+	}
+	if s.alone {
+		transfer := time.Duration(float64(bytes) / d.speed.Rate * float64(time.Second))
+		d.latencies = append(d.latencies, min(max(took-transfer, 0), maxLatency))
+		d.latencies = slices.Delete(d.latencies, 0, max(len(d.latencies)-keptLatencies, 0))
+	}
+	d.sample.took += took
+	d.sample.steps++
+	d.sample.bytes += bytes
+	d.sample.byTenant[s.tenant] += bytes
+	largeEnough := float64(d.sample.bytes) >= d.speed.Rate*sampleTime.Seconds()
+	if d.sample.steps >= usualDepth && (largeEnough || d.sample.busy >= sampleTime) {
+		d.applySample()
+	}
+	d.resize(now)
+}
+
+func (d *Disk) addRunning(n int, now time.Time) {
+	if d.running > 0 {
+		d.sample.busy += now.Sub(d.changed)
+	}
+	d.running += n
+	d.changed = now
+}
+
+// resize lets the disk's queue run empty if a measurement of the latency is due.
+func (d *Disk) resize(now time.Time) {
+	if now.Sub(d.probed) >= probeInterval {
+		d.slots.Resize(1)
+	} else {
+		d.slots.Resize(d.speed.Depth)
+	}
+}
+
+// applySample updates the speed, and starts the next sample.
+func (d *Disk) applySample() {
+	s := d.sample
+	target := queueDelay
+	if n := len(d.latencies); n > 0 {
+		// Most errors are too high: an fsync or a readahead was in the queue.
+		target += 2 * slices.Sorted(slices.Values(d.latencies))[n/4]
+	}
+
+	// A disk with little to do shows only that it is at least this fast.
+	saturated := s.waited || s.took/time.Duration(s.steps) > target
+	if rate := float64(s.bytes) / s.busy.Seconds(); saturated || rate > d.speed.Rate {
+		d.speed.Rate = min(max(rate, d.speed.Rate/2), d.speed.Rate*2) // one stall or burst changes little
+	}
+	queue := d.speed.Rate * target.Seconds()
+	filled := float64(s.bytes/s.steps) / float64(d.speed.Step) // below 1 if files have less than a step
+	d.speed.Step = min(max(int64(queue)/usualDepth/minStep*minStep, minStep), maxStep)
+	depth := math.Ceil(queue / (filled * float64(d.speed.Step)))
+	d.speed.Depth = int(min(max(depth, minDepth), maxDepth))
+
+	var most int64
+	for _, bytes := range s.byTenant {
+		most = max(most, bytes)
+	}
+	d.speed.Tenants = float64(s.bytes) / float64(most)
+	d.sample = diskSample{byTenant: map[any]int64{}}
+}
