@@ -40,6 +40,9 @@ func Connect(ctx context.Context, c config.Cluster, log *zap.Logger, reg prometh
 	if err != nil {
 		return nil, nil, err
 	}
+	for _, path := range []string{c.Etcd.CertFile, c.Etcd.KeyFile, c.Etcd.PasswordFile} {
+		watch.CheckMount(path, log)
+	}
 	store, err := etcd.Connect(ctx, etcdOptions, log.Named("etcd"), reg)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cluster.etcd.endpoints: %w", err)

@@ -16,4 +16,7 @@
 // changes that produce no event (NFS, a mount over the directory, exhausted inotify
 // instances). After each poll and each burst of events it resolves the path again and
 // moves the watches if needed.
+//
+// No watch sees the replacement of a file that is itself a mount point. The Reloader warns
+// about such a Mount, and reports each reload as failed once its source was replaced.
 package watch

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -66,11 +68,21 @@ func (r *Reloader) Reload(trigger Trigger) Result {
 	defer r.mu.Unlock()
 	now := time.Now()
 	r.status.LastTry, r.retryAt = now, time.Time{}
+	changed, detail, err := r.load(trigger, now)
+	changed = changed || trigger == TriggerStart
+	if err == nil && changed {
+		r.status.ActiveSince = now
+	}
+	// This follows the load, so that a replaced CA file does not also stop the renewal of a certificate.
+	// It must not prevent a start; the first poll reports it then.
+	if trigger != TriggerStart {
+		err = r.withMountErrors(err)
+	}
 	var result Result
-	if changed, detail, err := r.load(trigger, now); err != nil {
+	if err != nil {
 		result = r.fail(trigger, err)
 	} else {
-		result = r.succeed(trigger, now, changed || trigger == TriggerStart, detail)
+		result = r.succeed(trigger, now, changed, detail)
 	}
 	r.source.Metrics.record(trigger, result.Outcome, now)
 	select {
@@ -98,6 +110,16 @@ func (r *Reloader) load(trigger Trigger, now time.Time) (changed bool, detail st
 	}})
 }
 
+// withMountErrors adds an error to err, which may be nil, for each file that no longer shows its source.
+func (r *Reloader) withMountErrors(err error) error {
+	for _, path := range slices.Sorted(maps.Keys(r.watchers)) {
+		if replaced := r.watchers[path].mount.Err(); replaced != nil {
+			err = errors.Join(replaced, err)
+		}
+	}
+	return err
+}
+
 func (r *Reloader) newWatcher(path string) *Watcher {
 	o := r.options
 	o.Watching = func(err error) {
@@ -110,6 +132,7 @@ func (r *Reloader) newWatcher(path string) *Watcher {
 	}
 	w := New(path, o)
 	w.events = r.events
+	w.mount = CheckMount(path, r.log)
 	return w
 }
 
@@ -120,7 +143,6 @@ func (r *Reloader) succeed(trigger Trigger, now time.Time, changed bool, detail 
 		detail = ": " + detail
 	}
 	if changed {
-		r.status.ActiveSince = now
 		return Result{Outcome: Applied, Summary: r.source.Name + " reloaded" + detail}
 	}
 	level := zap.DebugLevel

@@ -33,7 +33,9 @@ type Watcher struct {
 	options Options
 	events  chan Event // unreceived events are coalesced
 	open    func() (notifier, error)
+	mount   Mount
 
+	replaced   bool       // the source of mount, at the last poll
 	last       resolution // at the time of the last Event
 	burstStart time.Time  // zero outside a burst
 
@@ -133,8 +135,10 @@ func (w *Watcher) endBurst() {
 // poll detects changes that produced no event.
 func (w *Watcher) poll() {
 	now := w.rearm()
-	if now.changed(w.last) {
+	replaced := w.mount.Err() != nil
+	if now.changed(w.last) || replaced != w.replaced {
 		w.last = now
+		w.replaced = replaced
 		w.send(TriggerPoll)
 	}
 }

@@ -1,6 +1,7 @@
 package oauth
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,7 @@ const (
 type keyCache struct {
 	options Options
 	log     *zap.Logger
+	mount   watch.Mount            // of a JWKS file
 	keys    atomic.Pointer[keySet] // never nil
 	failing atomic.Bool            // the last refresh failed
 
@@ -36,6 +38,10 @@ type keyCache struct {
 // of the provider does not prevent startup.
 func (c *keyCache) open() (err error) {
 	c.keys.Store(new(keySet))
+	c.mount = watch.CheckMount(c.options.file(), c.log)
+	// These only get the warning, because the request shows whether they are outdated.
+	watch.CheckMount(c.options.TokenFile, c.log)
+	watch.CheckMount(c.options.CAFile, c.log)
 	var set keySet
 	if c.options.file() != "" {
 		set, err = loadKeys(context.Background(), c.options)
@@ -68,6 +74,7 @@ func (c *keyCache) register(reg prometheus.Registerer) {
 func (c *keyCache) refresh(ctx context.Context) error {
 	_, err, _ := c.flights.Do("refresh", func() (any, error) {
 		set, err := loadKeys(ctx, c.options)
+		err = cmp.Or(c.mount.Err(), err)
 		if err != nil {
 			if ctx.Err() == nil && !c.failing.Swap(true) {
 				c.logFailure(err)

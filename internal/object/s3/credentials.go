@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+
+	"kaasd/internal/watch"
 )
 
 const (
@@ -22,6 +25,7 @@ const (
 // interval. If that fails, the previous credentials stay active.
 type credentialCache struct {
 	load     func() (credentials.Value, error)
+	mount    watch.Mount
 	interval time.Duration
 	log      *zap.Logger
 	valid    prometheus.Gauge
@@ -38,6 +42,7 @@ func newCredentialCache(o Options, log *zap.Logger, valid prometheus.Gauge) (*cr
 		c.load, c.interval = roleLoader(o), roleReloadInterval
 	} else {
 		c.load, c.interval = func() (credentials.Value, error) { return readCredentials(o.CredentialsFile) }, fileReloadInterval
+		c.mount = watch.CheckMount(o.CredentialsFile, log)
 	}
 	value, err := c.load()
 	if err != nil {
@@ -80,6 +85,7 @@ func (c *credentialCache) get() *credentials.Value {
 
 func (c *credentialCache) reload() {
 	value, err := c.load()
+	err = cmp.Or(c.mount.Err(), err)
 	switch {
 	case err != nil && !c.failed:
 		c.valid.Set(0)

@@ -1,0 +1,79 @@
+package watch
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+)
+
+// The tests in test/e2e/docker use real mounts.
+func TestReplacedMountFailsReloads(t *testing.T) {
+	defer func(path string) { mountTable = path }(mountTable)
+	for _, c := range []struct {
+		name, before, after string
+		fails               bool
+	}{
+		{"untouched", "/host/ca", "/host/ca", false},
+		{"directory moved", "/host/ca", "/moved/ca", false},
+		{"replaced", "/host/ca", "/host/ca//deleted", true},
+		{"kept as a backup", "/host/ca", "/host/ca~", true},
+		{"replaced before the start", "/host/ca//deleted", "/host/ca//deleted", true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir, err := filepath.EvalSymlinks(t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			mountTable = dir + "/mountinfo"
+			mount := func(source string) {
+				write(t, mountTable, "1 0 8:1 /d "+dir+" rw\n2 1 8:1 "+source+" "+dir+`/our\040ca rw`+"\n")
+			}
+			mount(c.before)
+			write(t, dir+"/our ca", "ca")
+			write(t, dir+"/cert", "old")
+			var cert []byte
+			load := func(a Attempt) (changed bool, detail string, err error) {
+				if _, err := a.Read(dir+"/our ca", 100); err != nil {
+					return false, "", err
+				}
+				cert, err = a.Read(dir+"/cert", 100)
+				return true, "", err
+			}
+			core, logs := observer.New(zap.WarnLevel)
+			source := Source{Name: "test", Metrics: NewMetrics(nil, "test", "test"), Load: load}
+			r, err := NewReloader(source, Options{PollInterval: time.Second, PollOnly: true}, zap.New(core))
+			if err != nil || logs.FilterMessageSnippet("mounted alone").Len() != 1 {
+				t.Fatalf("%s: got %v and %v, want a start with one warning", c.name, err, logs.All())
+			}
+			mount(c.after)
+			go r.Run(t.Context())
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			r.Locked(func(s Status) {
+				if strings.Contains(s.Error, "our ca is mounted alone") != c.fails || (logs.Len() == 2) != c.fails {
+					t.Errorf("%s: got error %q and %v, want one failure: %t", c.name, s.Error, logs.All(), c.fails)
+				}
+			})
+			write(t, dir+"/cert", "renewed")
+			if got := r.Reload(TriggerSignal); (got.Outcome == Failed) != c.fails || string(cert) != "renewed" {
+				t.Errorf("%s: got %q with %q, want the other file renewed, and failure: %t", c.name, got, cert, c.fails)
+			}
+		})
+	}
+}
+
+func FuzzFindMount(f *testing.F) {
+	f.Add("1 0 8:1 /hidden /a rw\nshort", "/a")
+	f.Add("", "/a b\\\n")
+	f.Fuzz(func(t *testing.T, earlier, path string) {
+		table := earlier + "\n2 1 8:1 /source " + mountEscaper.Replace(path) + " rw\n"
+		if got := findMount(table, path); got != "/source" {
+			t.Errorf("got %q, want /source", got)
+		}
+	})
+}
