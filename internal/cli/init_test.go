@@ -4,6 +4,7 @@ import (
 	"crypto/x509/pkix"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -175,6 +176,7 @@ func TestInitBesideAShippedConfiguration(t *testing.T) {
 		{"package", t.TempDir(), nil, exit.OK, "systemctl restart kaasd"},
 		{"package", used, nil, exit.Failed, "holds a broker's data, so nothing was written"},
 		{"package", used, []string{"--data-dir", used}, exit.OK, "users and ACLs stay valid"},
+		{"image", used, []string{"--data-dir", used}, exit.OK, "client files from an earlier init are rejected"},
 	} {
 		dir := t.TempDir()
 		shipped := contentOf(t, "../../deploy/"+c.source+"/kaasd.yaml") + "num.partitions: 3\n"
@@ -223,4 +225,65 @@ func TestInitGivesEachDeclaredTenantOneLogin(t *testing.T) {
 		b.as(name).want("tenant describe", "tenant "+name)
 	}
 	b.as("gone").wantError("topic list", exit.Rejected, "authentication failed")
+}
+
+func TestInitComparesFlagsWithTheValuesOfAnEditedFile(t *testing.T) {
+	t.Parallel()
+	const listener = "listeners: SASL_PLAINTEXT://:9092"
+	const certificate = "\ntls.cert.file: /tls.pem"
+	dir := t.TempDir()
+	args := []string{"init", dir, "--keep-existing", "--listen", ":9092"}
+	mustRun(t, nil, args...)
+	written := contentOf(t, dir+"/kaasd.yaml")
+	for _, c := range []struct{ old, edited, flags, want string }{
+		{listener, `listeners: "SASL_PLAINTEXT://0.0.0.0:9092" # all`, "", ""},
+		{listener, "listeners: SASL_SSL://:9094,SASL_PLAINTEXT://:9092" + certificate, "", ""},
+		{listener, "listeners: IN://:9092\nlistener.security.protocol.map: IN:SASL_PLAINTEXT", "", ""},
+		{listener, listener + "\nadvertised.listeners: 'SASL_PLAINTEXT://a:9092'", "--advertise a", ""},
+		{"/data\n", "/data/\n", "--data-dir " + dir + "/data", ""},
+		{listener, listener + "\nadvertised.listeners: SASL_PLAINTEXT://a:9092", "--advertise b", "in advertised.listeners"},
+		{listener, "listeners: PLAINTEXT://:9092", "", "in listeners"},
+		{listener, "listeners: SASL_SSL://:9092" + certificate, "", "in listeners"},
+		{"credentials.json", "other.json", "", "in credentials.file"},
+		{"", "", "--http-listen=", "in http.listen"},
+		{"", "", "--data-dir " + dir + "/other", "in data.dir"},
+		{"", "", "--tenants-file ../../deploy/compose/teams/tenants.yaml", "in tenants.file"},
+		{listener, strings.Repeat("#", 17<<20), "", "cannot read the existing configuration"},
+	} {
+		if err := os.WriteFile(dir+"/kaasd.yaml", []byte(strings.Replace(written, c.old, c.edited, 1)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		want := exit.Failed
+		if c.want == "" {
+			want = exit.OK
+		}
+		code, _, stderr := run(nil, append(args, strings.Fields(c.flags)...)...)
+		if code != want || !strings.Contains(stderr, c.want) {
+			t.Errorf("%.80q %s: got exit %d: %s\nwant exit %d: %s", c.edited, c.flags, code, stderr, want, c.want)
+		}
+	}
+}
+
+func TestInitRejectsACertificateThatIsNotActive(t *testing.T) {
+	t.Parallel()
+	ca := certificatetest.NewAuthority(t, "ca")
+	pair := ca.Issue(t, pkix.Name{CommonName: "kaasd"}, nil)
+	cert, key := pair.Write(t, t.TempDir())
+	otherCert, otherKey := pair.Write(t, t.TempDir())
+	flags := []string{"--keep-existing", "--tls-ca", writeFile(t, string(ca.Cert)), "--tls-cert", cert, "--tls-key", key}
+	plain, encrypted := t.TempDir(), t.TempDir()
+	mustRun(t, nil, "init", plain)
+	for range 2 {
+		mustRun(t, nil, slices.Concat([]string{"init", encrypted}, flags)...)
+	}
+	for want, args := range map[string][]string{
+		"in listeners":     {plain},
+		"in tls.cert.file": {encrypted, "--tls-cert", otherCert},
+		"in tls.key.file":  {encrypted, "--tls-key", otherKey},
+	} {
+		code, _, stderr := run(nil, slices.Concat([]string{"init"}, flags, args)...)
+		if code != exit.Failed || !strings.Contains(stderr, want) {
+			t.Errorf("got exit %d: %s\nwant a failure %s", code, stderr, want)
+		}
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 	"kaasd/internal/textfile"
+	"kaasd/internal/watch"
 )
 
 // The beginnings of the configuration files of Write, deploy/package and deploy/image.
@@ -25,11 +26,17 @@ const (
 	imageHeader   = "# Default settings of the container image."
 )
 
-// readConfig returns "" for a file that cannot be read, which requireAbsent then reports.
-func readConfig(path string) string {
+// readConfig returns "" if there is no regular file at path. requireAbsent reports whatever else is there.
+func readConfig(path string) (string, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return "", nil
+	}
 	const maxSize = 16 << 20
-	text, _ := textfile.Read(path, maxSize)
-	return string(text)
+	text, err := textfile.ReadWith(watch.Read, path, maxSize)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the existing configuration, so nothing was written: %w", err)
+	}
+	return string(text), nil
 }
 
 var topLevelKey = regexp.MustCompile(`(?m)^([\w.-]+):`)
@@ -41,7 +48,10 @@ func (r *Result) choosePaths(o Options) error {
 	r.Credentials = filepath.Join(o.Dir, "credentials.json")
 	r.ClientProperties = filepath.Join(o.Dir, o.SuperUser+".properties")
 	r.DataDir = cmp.Or(o.DataDir, filepath.Join(o.Dir, "data"))
-	text := readConfig(r.Config)
+	text, err := readConfig(r.Config)
+	if err != nil {
+		return err
+	}
 	r.Service = strings.HasPrefix(text, packageHeader)
 	if !r.Service && !strings.HasPrefix(text, imageHeader) {
 		return nil
@@ -79,6 +89,8 @@ func (r *Result) requireAbsent(o Options) error {
 	default:
 		r.warnf("%s holds a broker's data, whose users and ACLs stay valid "+
 			"(review them with kaasd user list and kaasd acl list)", r.DataDir)
+		r.warnf("the data does not include a credentials file, so client files from an earlier init are rejected "+
+			"(to keep them, restore the earlier %s and the client files beside it)", r.Credentials)
 	}
 	for _, path := range paths {
 		switch _, err := os.Lstat(path); {

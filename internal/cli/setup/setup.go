@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -100,7 +99,11 @@ func Write(o Options) (Result, error) {
 		return Result{}, err
 	}
 	login := clientfile.Login{Bootstrap: r.Bootstrap, Mechanism: kafka.ScramSHA512, TLS: r.TLS, CAs: cas}
-	if o.KeepExisting && strings.HasPrefix(readConfig(r.Config), ownHeader) {
+	existing, err := readConfig(r.Config)
+	if err != nil {
+		return Result{}, err
+	}
+	if o.KeepExisting && strings.HasPrefix(existing, ownHeader) {
 		err = r.extend(o, tenants, login)
 	} else {
 		err = r.write(o, tenants, login)
@@ -153,7 +156,8 @@ func isLoopback(address string) bool {
 
 func (o Options) warnings() (all []string) {
 	if o.CertFile == "" && !isLoopback(o.Listen) {
-		all = append(all, fmt.Sprintf("traffic to %s is not encrypted (--tls-cert turns TLS on)", o.Listen))
+		all = append(all, fmt.Sprintf("traffic to %s is not encrypted "+
+			"(--tls-cert turns TLS on for a new broker; give an existing one a SASL_SSL listener)", o.Listen))
 	}
 	if o.Advertise != "" && isLoopback(o.Listen) {
 		all = append(all, fmt.Sprintf("other machines cannot connect to %s (--listen :PORT listens on all interfaces)", o.Listen))
@@ -162,32 +166,6 @@ func (o Options) warnings() (all []string) {
 		all = append(all, fmt.Sprintf("the HTTP endpoints on %s show all tenants without authentication (set http.config.file)", o.HTTPListen))
 	}
 	return all
-}
-
-// extend adds to the files of an earlier run.
-func (r *Result) extend(o Options, tenants []*stored.Tenant, login clientfile.Login) error {
-	r.Existed = true
-	cfg, err := config.Load(config.Sources{File: r.Config})
-	if err != nil {
-		return exit.Wrap(exit.Input, err)
-	}
-	r.DataDir = cmp.Or(o.DataDir, cfg.DataDir)
-	// A new flag, such as --tls-cert, must not seem to be active, or reach a client file.
-	existing := readConfig(r.Config) + "\n"
-	for line := range strings.Lines(r.configText(o)) {
-		key, _, _ := strings.Cut(line, ":")
-		if slices.Contains(flagSettings, key) && !strings.Contains(existing, "\n"+line) {
-			return fmt.Errorf("%s lacks the line %q (repeat the flags of the first run, or edit the file)",
-				r.Config, strings.TrimSpace(line))
-		}
-	}
-	return r.addTenantLogins(tenants, login)
-}
-
-// flagSettings are the settings of configText that depend on Options.
-var flagSettings = []string{
-	"data.dir", "http.listen", "listeners", "advertised.listeners", "tls.cert.file", "tls.key.file", "credentials.file",
-	"tenants.file",
 }
 
 func (r *Result) create(path, text string) error {
@@ -240,13 +218,17 @@ func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Log
 	return exit.Wrap(exit.Input, broker.CheckFiles(cfg.Broker, zap.NewNop()))
 }
 
+func (r *Result) protocol() string {
+	if r.TLS {
+		return "SASL_SSL://"
+	}
+	return "SASL_PLAINTEXT://"
+}
+
 func (r *Result) configText(o Options) string {
 	var b strings.Builder
 	set := func(key, value string) { fmt.Fprintf(&b, "%s: %s\n", key, yamlText(value)) }
-	protocol := "SASL_PLAINTEXT://"
-	if r.TLS {
-		protocol = "SASL_SSL://"
-	}
+	protocol := r.protocol()
 	b.WriteString(ownHeader + " \"kaasd config init\" prints all other settings.\n")
 	set("data.dir", r.DataDir)
 	set("http.listen", o.HTTPListen)
