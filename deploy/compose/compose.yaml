@@ -5,6 +5,7 @@ services:
     image: kaasd:latest
     build:
       context: ../..
+    restart: unless-stopped
     stop_grace_period: 35s # longer than shutdown.timeout
     read_only: true
     cap_drop: [ALL]
@@ -17,10 +18,16 @@ services:
       - kaasd-data:/var/lib/kaasd
   prometheus:
     image: prom/prometheus:latest
-    command: ["--config.file=/etc/prometheus/prometheus.yaml"]
+    restart: unless-stopped
+    command:
+      - --config.file=/etc/prometheus/prometheus.yaml
+      - --storage.tsdb.path=/prometheus
+      - --storage.tsdb.retention.time=62d # this month and the last
     ports:
       - "127.0.0.1:9090:9090"
     volumes:
+      - prometheus:/prometheus
       - ../prometheus:/etc/prometheus:ro
 volumes:
   kaasd-data:
+  prometheus:

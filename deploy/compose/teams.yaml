@@ -16,7 +16,8 @@ x-kaasd: &kaasd
     - ./teams:/etc/kaasd/teams:ro
 
 services:
-  # Writes the configuration once, and a login for each new tenant.
+  # Writes the configuration once, and a login for each new tenant. Keep its flags after the first start:
+  # other settings go into the environment of kaasd, as in teams-tls.yaml.
   init:
     <<: *kaasd
     build:
@@ -35,6 +36,7 @@ services:
     environment:
       KAASD_CONFIG: /srv/kaasd/kaasd.yaml
     working_dir: /srv/kaasd
+    restart: unless-stopped
     stop_grace_period: 35s # longer than shutdown.timeout
     # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
     ports:
@@ -42,10 +44,15 @@ services:
       - "127.0.0.1:9404:9404" # shows all tenants
   prometheus:
     image: prom/prometheus:latest
-    command: ["--config.file=/etc/prometheus/prometheus.yaml"]
+    restart: unless-stopped
+    command:
+      - --config.file=/etc/prometheus/prometheus.yaml
+      - --storage.tsdb.path=/prometheus
+      - --storage.tsdb.retention.time=62d # this month and the last
     ports:
       - "127.0.0.1:9090:9090"
     volumes:
+      - prometheus:/prometheus
       - ../prometheus:/etc/prometheus:ro
 
   # A team can run these two anywhere, with only its own client file in place of the volume.
@@ -59,18 +66,25 @@ services:
       - --command-config=/srv/kaasd/shop.properties
       - --bootstrap-server=kaasd:9092
       - --listen=:9405
-    restart: on-failure
+    restart: unless-stopped
     healthcheck: {disable: true}
     volumes:
       - config:/srv/kaasd:ro
   shop-prometheus:
     image: prom/prometheus:latest
-    command: ["--config.file=/etc/prometheus/prometheus-shop.yaml"]
+    restart: unless-stopped
+    command:
+      - --config.file=/etc/prometheus/prometheus-shop.yaml
+      - --storage.tsdb.path=/prometheus
+      - --storage.tsdb.retention.time=62d # this month and the last
     ports:
       - "127.0.0.1:9091:9090"
     volumes:
+      - shop-prometheus:/prometheus
       - ../prometheus:/etc/prometheus:ro
 
 volumes:
   config: # kaasd.yaml, credentials.json and all client files
   data:
+  prometheus:
+  shop-prometheus:

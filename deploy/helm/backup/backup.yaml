@@ -1,0 +1,51 @@
+# Uploads an hourly backup of the Helm release "kaasd", a single node. See docs/backup.md.
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: kaasd-backup}
+spec:
+  schedule: "0 * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          # The broker's volume and its control socket work only on its node.
+          affinity:
+            podAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - topologyKey: kubernetes.io/hostname
+                  labelSelector: {matchLabels: {statefulset.kubernetes.io/pod-name: kaasd-0}}
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            runAsGroup: 65532
+            fsGroup: 65532
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              image: REGISTRY/kaasd-backup:latest
+              command: [sh, -euc]
+              args:
+                - |
+                  copy=$KAASD_DATA_DIR/.linked
+                  rm -rf "$copy"
+                  trap 'rm -rf "$copy"' EXIT
+                  kaasd storage backup --link "$copy"
+                  (cd "$copy" && restic backup --host kaasd --ignore-ctime .)
+                  kaasd storage mark-uploaded "$copy"
+              env:
+                - {name: KAASD_DATA_DIR, value: /var/lib/kaasd/data}
+                - {name: RESTIC_CACHE_DIR, value: /tmp/restic}
+              envFrom:
+                - secretRef: {name: restic}
+              securityContext:
+                allowPrivilegeEscalation: false
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: data, mountPath: /var/lib/kaasd}
+          volumes:
+            - {name: data, persistentVolumeClaim: {claimName: data-kaasd-0}}
