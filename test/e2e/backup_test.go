@@ -35,7 +35,6 @@ type backupSite struct {
 	*harness.Broker
 	t     *testing.T
 	store *harness.MinIO
-	guide string // the section "Hourly backups" of docs/backup.md
 	env   []string
 }
 
@@ -44,10 +43,7 @@ func newBackupSite(t *testing.T) *backupSite {
 }
 
 func backupSiteOf(t *testing.T, b *harness.Broker) *backupSite {
-	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "backup.md"))
-	harness.Must(t, err)
 	s := &backupSite{Broker: b, t: t, store: harness.RunMinIO(t)}
-	_, s.guide, _ = strings.Cut(string(page), "\n### Hourly backups\n")
 	home := t.TempDir()
 	harness.Must(t, os.Symlink(s.Binary, filepath.Join(home, "kaasd")))
 	harness.Must(t, os.WriteFile(filepath.Join(home, "password"), []byte(rand.Text()), 0o600))
@@ -71,13 +67,7 @@ func backupSiteOf(t *testing.T, b *harness.Broker) *backupSite {
 
 // block returns the first shell block of the guide that contains text.
 func (s *backupSite) block(text string) string {
-	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(s.guide, -1) {
-		if strings.Contains(match[1], text) {
-			return match[1]
-		}
-	}
-	s.t.Fatalf("the guide has no commands with %q", text)
-	return ""
+	return harness.ShellBlock(s.t, "docs/backup.md", text)
 }
 
 func (s *backupSite) shell(script string) string {

@@ -66,7 +66,8 @@ func TestGuides(t *testing.T) {
 	const restartAfterEdits = `sed() { command sed "$@"; kaasd start kaasd.yaml; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
-	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
+	// TestResticBackupOutlivesTheDisk and the package docker run these blocks.
+	elsewhere := regexp.MustCompile(`\b(restic|rclone|sudo) |/mnt/backups`)
 	for _, guide := range []struct {
 		page, setup string // "page#Heading" selects one section
 		want        []string
@@ -114,7 +115,7 @@ func TestGuides(t *testing.T) {
 				isShell := block[1] != "yaml" && block[1] != "text"
 				isRealTool := strings.HasPrefix(block[2], "kafka-") && strings.Contains(guide.setup, realKafkaTools)
 				canRun := isRealTool || command.MatchString(block[2])
-				if isShell && canRun && !uploader.MatchString(block[2]) {
+				if isShell && canRun && !elsewhere.MatchString(block[2]) {
 					script += block[2]
 				}
 			}

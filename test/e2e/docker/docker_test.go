@@ -15,23 +15,23 @@ import (
 
 const localBroker = "localhost:9092"
 
-// enterWithEngine prepares an engine that can build the image. Like sandbox.Enter, it reports whether
+// enterWithEngine prepares an engine that can build the image. It returns nil unless
 // the caller is the copy of the test in the sandbox.
-func enterWithEngine(t *testing.T) bool {
+func enterWithEngine(t *testing.T) *engine {
 	soak.Only(t)
 	if !sandbox.Inside() {
 		run(t, "go", "mod", "download")
 	}
 	if !sandbox.Enter(t) {
-		return false
+		return nil
 	}
-	startEngine(t)
+	e := startEngine(t)
 	loadBaseImages(t)
-	return true
+	return e
 }
 
 func TestDocker(t *testing.T) {
-	if !enterWithEngine(t) {
+	if enterWithEngine(t) == nil {
 		return
 	}
 	loadCompatBaseImage(t)
@@ -51,7 +51,7 @@ func TestDocker(t *testing.T) {
 	files, err := filepath.Glob(harness.Root() + "/deploy/compose/*.yaml")
 	harness.Must(t, err)
 	for _, file := range files {
-		if filepath.Base(file) == "teams.yaml" {
+		if strings.HasPrefix(filepath.Base(file), "teams") {
 			continue // see TestDockerTeams
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {

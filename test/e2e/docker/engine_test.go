@@ -17,8 +17,15 @@ import (
 // bridgeAddress is the sandbox's address as containers see it.
 const bridgeAddress = "172.17.0.1"
 
+// engine is a dockerd. Stopping it stops all containers, as a reboot does.
+type engine struct {
+	t       *testing.T
+	config  string
+	dockerd *harness.Process
+}
+
 // startEngine starts containerd and dockerd, and points the environment at them. Call it only in a sandbox.
-func startEngine(t *testing.T) {
+func startEngine(t *testing.T) *engine {
 	// The sandbox removes the directory, once no mount or process uses it.
 	dir, err := os.MkdirTemp("", "engine")
 	harness.Must(t, err)
@@ -61,15 +68,21 @@ grpc.address = "%[1]s/containerd.sock"
 	})
 	harness.Must(t, err)
 	write(t, dir+"/daemon.json", string(config))
-	dockerd := exec.Command("dockerd", "--config-file", dir+"/daemon.json")
-	libraries, err := filepath.Glob(unpacked + "/lib/*-linux-gnu")
-	harness.Must(t, err)
-	dockerd.Env = append(os.Environ(), "LD_LIBRARY_PATH="+strings.Join(libraries, ":"))
-	startDaemon(t, dockerd, "API listen on")
+	e := &engine{t: t, config: dir + "/daemon.json"}
+	e.start()
 	t.Log("Docker Engine", docker(t, "version", "--format={{.Server.Version}}"))
+	return e
 }
 
-func startDaemon(t *testing.T, cmd *exec.Cmd, ready string) {
+func (e *engine) start() {
+	dockerd := exec.Command("dockerd", "--config-file", e.config)
+	libraries, err := filepath.Glob(harness.Cache("docker") + "/lib/*-linux-gnu")
+	harness.Must(e.t, err)
+	dockerd.Env = append(os.Environ(), "LD_LIBRARY_PATH="+strings.Join(libraries, ":"))
+	e.dockerd = startDaemon(e.t, dockerd, "API listen on")
+}
+
+func startDaemon(t *testing.T, cmd *exec.Cmd, ready string) *harness.Process {
 	t.Helper()
 	daemon, err := harness.Start(cmd)
 	harness.Must(t, err)
@@ -79,9 +92,12 @@ func startDaemon(t *testing.T, cmd *exec.Cmd, ready string) {
 				t.Log(cmd.Args[0], line)
 			}
 		}
-		harness.Must(t, daemon.Stop())
+		if !daemon.Exited() {
+			harness.Must(t, daemon.Stop())
+		}
 	})
 	harness.Must(t, daemon.WaitForOutput(ready))
+	return daemon
 }
 
 // try returns the output of a command that runs in the repository's root. It has no time limit,

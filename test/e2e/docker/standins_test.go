@@ -65,6 +65,8 @@ func loadBaseImages(t *testing.T) {
 	golang.files = append(golang.files, goRoot+"/VERSION", goRoot+"/go.env", goRoot+"/pkg", goRoot+"/src")
 	golang.files = append(golang.files, compiledPackages(t)...)
 	golang.changes = []string{"ENV GOTOOLCHAIN=local GOCACHE=" + run(t, "go", "env", "GOCACHE") + " GOPROXY=" + serveModules(t)}
+	// The compiled packages are of use only with the flags that made them.
+	golang.changes = append(golang.changes, `ENV GOFLAGS="`+run(t, "go", "env", "GOFLAGS")+`"`)
 	golang.load(t, "golang:1.26")
 
 	root := t.TempDir()

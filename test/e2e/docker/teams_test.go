@@ -42,11 +42,20 @@ func (s teams) setTenants(text string) {
 }
 
 func TestDockerTeams(t *testing.T) {
-	if !enterWithEngine(t) {
+	e := enterWithEngine(t)
+	if e == nil {
 		return
 	}
 	run(t, "make", "image")
 	loadServiceImages(t, "deploy/compose/teams.yaml")
+	t.Run("README", testREADME)
+	t.Run("file mounted alone", testFileMountedAlone)
+	t.Run("tenant file", testTenantFile)
+	t.Run("lifetime", func(t *testing.T) { testComposeLifetime(t, e) })
+	t.Run("bucket", testComposeWithBucket)
+}
+
+func testTenantFile(t *testing.T) {
 	dir := t.TempDir()
 	run(t, "cp", "-r", "deploy", dir)
 	s := teams{t, dir, newProject(t, dir+"/deploy/compose/teams.yaml")}
@@ -146,4 +155,5 @@ func testInitBesidePackage(t *testing.T) {
 	shell(t, "kaasd topic create orders --command-config /etc/kaasd/shop.properties")
 	shell(t, "echo first | kaasd topic produce orders --command-config /etc/kaasd/shop.properties")
 	expect(t, shell(t, "ls /var/lib/kaasd"), "shop.orders-0")
+	testPackageLifetime(t)
 }

@@ -37,6 +37,7 @@ func TestKubernetes(t *testing.T) {
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
 	t.Run("client files", c.testClientFiles)
+	t.Run("added TLS and restore", c.testRestore)
 	t.Run("credentials Secret", c.testCredentialsSecret)
 	t.Run("API outage", c.testOutage)
 }

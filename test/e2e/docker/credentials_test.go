@@ -1,0 +1,100 @@
+//go:build e2e && linux
+
+package docker
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"kaasd/test/harness"
+)
+
+const scrape = "curl -fsS localhost:9404/metrics"
+
+func testREADME(t *testing.T) {
+	c := newCheckout(t)
+	removeAfter(t, "kaasd")
+	output := c.run(steps(t, "README.md", "docker run "))
+	t.Log(output)
+	throttled := regexp.MustCompile(`throttle_seconds_total\{.*"alice".*\} [0.]*[1-9]`)
+	if !throttled.MatchString(output) {
+		t.Error("the metrics show no throttle of alice")
+	}
+	expect(t, c.run("kaasd quota resolve --user alice"), "1 MiB/s")
+
+	// bob has no override. His producer sends up to ten records of 50 kB a second.
+	c.run("kaasd user add bob --generate --produce 7000000 --file users/credentials.json --wait " +
+		"--client-address SASL_PLAINTEXT://localhost:9092 --client-format librdkafka")
+	producer, err := harness.Start(harness.Command(harness.Cache("venv/bin/python"),
+		harness.Root()+"/test/e2e/docker/testdata/checkout.py", c.dir+"/bob.conf"))
+	harness.Must(t, err)
+	defer producer.Kill()
+	rate := func(records int) float64 {
+		delivered := func() int { return strings.Count(producer.Output(), "delivered") }
+		start := time.Now()
+		goal := delivered() + records
+		harness.Must(t, producer.WaitUntil(func() bool { return delivered() >= goal }))
+		return float64(records) * 50_000 / time.Since(start).Seconds()
+	}
+	before := rate(30)
+	if strings.Contains(producer.Output(), "throttled") {
+		t.Error("the producer is throttled below its limit")
+	}
+	c.run("sed -i s/7000000/50000/ users/credentials.json")
+	harness.Must(t, producer.WaitForOutput("throttled"))
+	after := rate(10)
+	t.Logf("%.0f B/s before the edit, %.0f B/s after it", before, after)
+	if after > 65_000 { // two records may have been on their way
+		t.Errorf("got %.0f B/s, want 50,000", after)
+	}
+	if log := docker(t, "logs", "kaasd"); strings.Contains(log, "mounted alone") {
+		t.Errorf("a mounted directory causes a warning:\n%s", log)
+	}
+}
+
+func testFileMountedAlone(t *testing.T) {
+	c := newCheckout(t)
+	removeAfter(t, "alone")
+	c.run(createCertificate + `
+for user in alice bob; do
+  kaasd user add $user --generate --file credentials.json --client-address SASL_PLAINTEXT://localhost:9092
+done
+cp deploy/compose/teams/tenants.yaml .
+echo 'version: 1' >policy.yaml
+echo 'http_server_config: {headers: {X-Frame-Options: deny}}' >web.yml
+echo SASL_PLAINTEXT://localhost:9092 >advertised
+modulus=$(openssl rsa -in tls.key -noout -modulus | cut -d= -f2 | basenc -d --base16 | basenc -w0 --base64url | tr -d =)
+echo '{"keys": [{"kty": "RSA", "kid": "1", "e": "AQAB", "n": "'$modulus'"}]}' >jwks.json
+for file in credentials.json tenants.yaml policy.yaml web.yml advertised jwks.json tls.crt tls.key; do
+  chown 65532 $file
+  set -- "$@" -v "$PWD/$file:/etc/kaasd/$file"
+done
+docker run -d --name alone -p 9092:9092 -p 9404:9404 -w /etc/kaasd "$@" kaasd:latest start \
+  --listeners SASL_PLAINTEXT://:9092,SASL_SSL://:9094 --authorizer-class-name acl --tenants-file tenants.yaml \
+  --quota-policy-file policy.yaml --http-config-file web.yml --advertised-listeners-file advertised \
+  --tls-cert-file tls.crt --tls-key-file tls.key --sasl-enabled-mechanisms SCRAM-SHA-512,OAUTHBEARER \
+  --sasl-oauthbearer-jwks-endpoint-url file:///etc/kaasd/jwks.json --sasl-oauthbearer-expected-audience kafka \
+  --sasl-oauthbearer-expected-issuer test`)
+	awaitReady(t, "alone")
+	equal(t, "warnings", c.run("docker logs alone 2>&1 | grep -c 'file is mounted alone'"), "9") // each listener reads the JWKS
+	const countReloads = scrape + " | grep -cE '^kaasd_.*_last_(reload|refresh)_successful.* '"
+
+	// An edit in place works.
+	c.run("cp credentials.json edited; kaasd user set alice --produce 3MiB --file edited; cat edited >credentials.json")
+	c.await("3 MiB/s", "kaasd quota resolve --user alice")
+	equal(t, "successful reloads", c.run(countReloads+"1"), "8")
+
+	c.run("kaasd user remove bob --yes --file credentials.json")
+	c.run("sed -i '' tenants.yaml web.yml advertised jwks.json; sed -i.bak '' policy.yaml tls.crt")
+	c.await("8", countReloads+"0")
+	expect(t, docker(t, "logs", "alone"), "/etc/kaasd/credentials.json is mounted alone, and was replaced")
+	c.run("curl -fsS localhost:9404/readyz; docker exec alone kaasd health")
+
+	docker(t, "restart", "alone")
+	awaitReady(t, "alone")
+	equal(t, "successful reloads after a restart", c.run(countReloads+"1"), "8")
+	c.run("kaasd topic list --command-config alice.properties")
+	c.expectFailure("authentication failed", "kaasd topic list --command-config bob.properties")
+}
