@@ -47,6 +47,7 @@ func TestOnlyABusyTenantBesideAnotherWaits(t *testing.T) {
 			equal(c, "the quiet tenant", n.admits("quiet", 100), true)
 			turn, _ := n.AdmitProduce(tenantNamed("busy"), 1e6)
 			equal(c, "the busy tenant", hasTurn(turn), off)
+			equal(c, "backpressure", n.session.Load().writer.stats().backpressure, !off)
 			equal(c, "its small request", n.admits("busy", 100), off)
 			equal(c, "the quiet tenant meanwhile", n.admits("quiet", 100) && n.hasCapacityWithin(0), true)
 			time.Sleep(2 * time.Second)

@@ -69,7 +69,7 @@ func registerGauges(f metric.Factory, current func() *session) {
 	f.BoolFunc("kaasd_cluster_commits_stalled", "1 while the broker rejects writes because it cannot commit.",
 		func() bool { return current().writer.stats().rejecting })
 	f.BoolFunc("kaasd_cluster_backpressure", "1 while Produce requests wait for uploads or checkpoints to catch up.",
-		func() bool { return current().writer.stats().blocked != nil })
+		func() bool { return current().writer.stats().backpressure })
 	gauge("kaasd_cluster_checkpoint_age_seconds",
 		"Age of the oldest committed batch without a checkpoint, less the deliberate wait of a small tail.",
 		func(s *session) float64 { return s.scheduler.latest().age.Seconds() })

@@ -252,11 +252,12 @@ func (w *writer) pauseEarlyHedges() {
 
 // writerStats is a snapshot of a writer. It is zero once the session has stopped.
 type writerStats struct {
-	head      walPosition
-	memory    int64
-	stalled   time.Duration // of the oldest unfinished upload
-	rejecting bool
-	blocked   chan struct{}
+	head         walPosition
+	memory       int64
+	stalled      time.Duration // of the oldest unfinished upload
+	rejecting    bool
+	backpressure bool // all producers wait, or those of busy tenants
+	blocked      chan struct{}
 }
 
 func (w *writer) stats() writerStats {
@@ -266,6 +267,7 @@ func (w *writer) stats() writerStats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	stats := writerStats{head: w.head, memory: w.memory, blocked: w.blocked, rejecting: w.stalled.Load()}
+	stats.backpressure = w.blocked != nil || !w.admission.queue.Empty()
 	if n := w.storedCount(); n < len(w.sealed) {
 		stats.stalled = time.Since(w.sealed[n].sealed)
 	}
