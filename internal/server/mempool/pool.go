@@ -131,10 +131,16 @@ func (p *Pool) Wait(ctx context.Context, stop <-chan struct{}, r *Reservation) e
 func (p *Pool) Shrink(r *Reservation, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.held > bytes {
-		p.add(r, bytes-r.held)
-		p.grant()
+	if r.held <= bytes {
+		return
 	}
+	p.add(r, bytes-r.held)
+	// A response that awaits an upload would otherwise keep all other large requests waiting.
+	if r == p.overflow && r.held <= LargeBytes && p.used+r.held <= p.limit {
+		p.overflow = nil
+		p.used += r.held
+	}
+	p.grant()
 }
 
 // Release returns all of r's memory and resets r for reuse by the same owner.

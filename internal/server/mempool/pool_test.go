@@ -245,3 +245,23 @@ func TestCanceledWaiterAdvancesLookahead(t *testing.T) {
 		t.Error("a waiter that fits was not granted after moving into the lookahead")
 	}
 }
+
+func TestShrunkReservationLeavesTheOverflowSlot(t *testing.T) {
+	pool := New(1024*kib, nil)
+	var first, second Reservation
+	pool.Reserve(&first, 900*kib)
+	pool.Reserve(&second, 900*kib)
+	pool.Shrink(&first, 800*kib)
+	if ready(&second) {
+		t.Error("a reservation that is still large has left the slot")
+	}
+	pool.Shrink(&first, 64)
+	if got, want := pool.Stats(), (Stats{Limit: 1024 * kib, Used: 64, Overflow: 900 * kib}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	pool.Release(&first)
+	pool.Release(&second)
+	if got := pool.Stats(); got.Used != 0 || got.Overflow != 0 {
+		t.Errorf("got %+v, want an empty pool", got)
+	}
+}
