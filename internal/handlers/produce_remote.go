@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/turns"
 )
 
 // RemoteStore is the store of a cluster, whose commits wait for an upload.
@@ -59,6 +60,8 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 		return nil
 	}
 	defer c.addWait(time.Now())
+	endWait := c.BeginWait(turns.ForUploads)
+	defer endWait()
 	ctx, cancel := context.WithDeadline(c.ctx, start.Add(uploadTimeout(req.TimeoutMs)))
 	defer cancel()
 	if err := c.h.RemoteStore.WaitForCapacity(ctx); err != nil {

@@ -1,9 +1,11 @@
 package integration
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -13,6 +15,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/kafka"
+	"kaasd/internal/object/objecttest"
 )
 
 // namedClient returns a client that does not compress.
@@ -87,4 +90,40 @@ func TestTenantsAreVisible(t *testing.T) {
 	}
 	metrics := scrape(t, b)
 	golden(t, "metrics-tenant.txt", append(metrics.families("kaasd_budget_"), metrics.families("kaasd_tenant_")...))
+}
+
+func TestWaitForUploadsIsVisibleAndNoThrottle(t *testing.T) {
+	t.Parallel()
+	var link objecttest.Link
+	b := brokertest.StartCluster(t, 1, func(c *broker.Config) {
+		c.MemoryLimit = 64 << 20 // 8 MiB of upload buffers
+		link.Bucket = c.Cluster.Bucket
+		c.Cluster.Bucket = &link
+	}).Broker(1)
+	produceN(t, namedClient(t, b, "quiet"), "t", 1, 100)
+	link.SetSpeed(1e6)
+	ctx, stop := context.WithCancel(t.Context())
+	var producers sync.WaitGroup
+	defer producers.Wait()
+	defer link.SetSpeed(0)
+	defer stop()
+	for range 16 {
+		busy := namedClient(t, b, "busy")
+		producers.Go(func() {
+			for ctx.Err() == nil {
+				produceN(t, busy, "t", 1, 900_000)
+			}
+		})
+	}
+	var u admin.Usage
+	eventually(t, "the busy client waits for uploads", func() bool {
+		u = getJSON[admin.Usage](t, b, "/v1/usage?sort=user")
+		return u.Clients[0].Waiting.For == "uploads"
+	})
+	if u.Clients[0].ClientID != "busy" || u.Clients[1].Waiting.For == "uploads" || u.Summary.ThrottledClients > 0 {
+		t.Errorf("got %+v, want only busy to wait, and nobody throttled", u)
+	}
+	if got := scrape(t, b).sum("kaasd_tenant_wait_seconds_total", "user", "ANONYMOUS", "resource", "uploads"); got < 0.5 {
+		t.Errorf("got %g s in the metric, want at least the 0.5 s that usage shows", got)
+	}
 }

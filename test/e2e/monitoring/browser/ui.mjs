@@ -220,7 +220,7 @@ export async function fillingDisk(page) {
 export async function waitingClient(page) {
   await page.route(/v1\/usage/, async (route) => {
     const json = await (await route.fetch()).json();
-    for (const client of json.data.clients ?? []) {
+    for (const client of json.clients ?? []) {
       if (client.user === "alice") Object.assign(client, { throttled_share: 0, waiting: { for: "disk", share: 0.8 } });
     }
     await route.fulfill({ json });
