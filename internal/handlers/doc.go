@@ -13,6 +13,25 @@
 // table.go lists the supported APIs and generates ApiVersions. Any other key or version
 // closes the connection, except for an unknown ApiVersions version.
 //
+// The other files serve several APIs, or are parts of one:
+//
+//	mux, session, call          the path of a request
+//	sasl_*, certificate         authentication
+//	authorize, tenant_rights    ACLs, and what a tenant's members may do without them
+//	namespace, imports          what keeps a member inside its namespace
+//	*_holding*, topic_owner     the tenant that a piece of state counts against
+//	quota_admission, mutation   quotas, with request_time
+//	produce_*, fetch_*          steps of Produce and Fetch
+//	tenant_*                    changes of stored tenants
+//
+// # Changing a tenant
+//
+// A stored tenant is a set of broker configs, so no API is its own. A change comes from an
+// operator (tenant_configs.go), a tenant's admin (tenant_self_service.go) or the tenant file
+// (tenant_file.go). Handlers.editTenants validates each, and returns the records for the metadata
+// log. Package broker then gives the new tenants to packages quota and tenant. describe_plan.go
+// shows the effects of a change beforehand.
+//
 // # Errors
 //
 // A handler reports a failure in the narrowest error field of its response, using
