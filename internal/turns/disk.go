@@ -67,10 +67,11 @@ type diskSample struct {
 
 // Step is a read or a write that has a slot.
 type Step struct {
+	Alone bool // no other step was in progress when it began
+
 	disk   *Disk
 	tenant any
 	start  time.Time
-	alone  bool
 }
 
 // NewDisk returns a Disk that has measured nothing.
@@ -98,10 +99,10 @@ func (d *Disk) Begin(tenant any) Step {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	step := Step{disk: d, tenant: tenant, start: time.Now(), alone: d.running == 0}
+	step := Step{disk: d, tenant: tenant, start: time.Now(), Alone: d.running == 0}
 	d.addRunning(1, step.start)
 	d.sample.waited = d.sample.waited || turn != nil
-	if step.alone {
+	if step.Alone {
 		d.probed = step.start
 	}
 	d.resize(step.start)
@@ -120,7 +121,7 @@ func (s Step) End(bytes int64) {
 	if bytes == 0 || float64(bytes) > cacheRate*took.Seconds() {
 		return
 	}
-	if s.alone {
+	if s.Alone {
 		transfer := time.Duration(float64(bytes) / d.speed.Rate * float64(time.Second))
 		d.latencies = append(d.latencies, min(max(took-transfer, 0), maxLatency))
 		d.latencies = slices.Delete(d.latencies, 0, max(len(d.latencies)-keptLatencies, 0))

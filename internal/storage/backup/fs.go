@@ -56,7 +56,7 @@ func (f *FS) OpenWrite(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{opened.(osFile), f, name}, nil
+	return &file{opened.(osFile), vfs.PageCacheOf(opened), f, name}, nil
 }
 
 // Shared implements vfs.FS. A file counts as shared as soon as a snapshot is due to link it.
@@ -104,6 +104,7 @@ type osFile interface {
 
 type file struct {
 	osFile
+	vfs.PageCache
 	fs   *FS
 	name string
 }
@@ -123,8 +124,6 @@ func (f *file) Truncate(size int64) error {
 	p.snapshot.beforeWrite(f.name, size)
 	return f.osFile.Truncate(size)
 }
-
-func (f *file) Cached(pos int64) (cached, known bool) { return vfs.Cached(f.osFile, pos) }
 
 func (f *file) WriteBack(pos, size int64) error {
 	if ranges, ok := f.osFile.(vfs.RangeWriter); ok {

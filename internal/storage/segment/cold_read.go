@@ -17,7 +17,7 @@ func (s *Store) readTakesTurns(file vfs.File, pos, size int64, guess bool) bool 
 		return false
 	}
 	// Both ends may be cached only because of the search for the range's batches.
-	cached, known := vfs.Cached(file, pos+size*2/3)
+	cached, known := vfs.PageCacheOf(file).Cached(pos + size*2/3)
 	if !known {
 		return guess
 	}
@@ -34,16 +34,35 @@ func (f *coldFile) ReadAt(p []byte, pos int64) (int, error) {
 	return f.file.ReadAt(p, pos)
 }
 
-// uncachedFile is a coldFile whose reads take the consumer's turns.
-type uncachedFile records
+// uncachedFile is a range that is read in order, and that the consumer's turns bring into the cache. The
+// kernel's readahead would let each connection add to the disk's queue without a turn.
+type uncachedFile struct {
+	*coldFile
+	loaded int64 // file position
+}
 
 func (f *uncachedFile) ReadAt(p []byte, pos int64) (int, error) {
+	for f.loaded < pos+int64(len(p)) {
+		f.loadStep()
+	}
+	return f.coldFile.ReadAt(p, pos)
+}
+
+func (f *uncachedFile) loadStep() {
 	endWait := f.reader.BeginWait(turns.ForDisk)
 	step := f.store.turns.Begin(nameOf(f.reader.Tenant()))
 	endWait()
-	n, err := (*coldFile)(f).ReadAt(p, pos)
-	step.End(int64(n))
-	return n, err
+	speed := f.store.turns.Speed()
+	size := speed.Step
+	if step.Alone { // a connection has one step at a time, which must then fill the disk
+		size *= int64(speed.Depth)
+	}
+	size = stepAt(f.loaded, f.pos+f.size, size)
+	vfs.PageCacheOf(f.file).Prefetch(f.loaded, size)
+	// This waits for the disk. The very end may have been cached before, and ReadAt reports any error.
+	_, _ = f.coldFile.ReadAt(make([]byte, 1), f.loaded+size*7/8)
+	step.End(size)
+	f.loaded += size
 }
 
 // cleanerFile is a segment that the cleaner reads in the turns of the topic's owner.

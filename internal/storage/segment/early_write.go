@@ -167,12 +167,8 @@ func (s *Store) writeInTurns(payer tenant.Name, file vfs.File, from, to int64, p
 	var stop atomic.Bool
 	for from < to && !stop.Load() {
 		step := s.turns.Begin(payer)
-		pos, size := from, s.turns.Speed().Step
-		if to-pos < size*3/2 {
-			size = to - pos
-		} else {
-			size -= pos % stepAlignment
-		}
+		pos := from
+		size := stepAt(pos, to, s.turns.Speed().Step)
 		from += size
 		steps.Go(func() error {
 			err := ranges.WriteBack(pos, size)
@@ -186,9 +182,15 @@ func (s *Store) writeInTurns(payer tenant.Name, file vfs.File, from, to int64, p
 	return steps.Wait()
 }
 
-// stepAlignment is the largest page size. A step that shared a page with the previous one would wait
-// for that one before it starts.
-const stepAlignment = 64 << 10
+// stepAt returns the size of the step at pos, which is about usual, in a range that stops at end.
+func stepAt(pos, end, usual int64) int64 {
+	if end-pos < usual*3/2 {
+		return end - pos
+	}
+	// A step that shared a page with the previous one would wait for that one before it starts.
+	const largestPage = 64 << 10
+	return usual - pos%largestPage
+}
 
 // unsyncedSegments returns the segments of the next sync. The caller holds mu.
 func (l *Log) unsyncedSegments() (list []*segment) {

@@ -56,9 +56,12 @@ func (d *slowDisk) OpenWrite(name string) (vfs.File, error) {
 
 type slowFile struct {
 	vfs.File
-	disk   *slowDisk
-	dirty  atomic.Int64
-	cached bool
+	disk  *slowDisk
+	dirty atomic.Int64
+
+	// For a single reader.
+	cached     bool
+	prefetched int64 // file position
 }
 
 func (f *slowFile) WriteAt(p []byte, _ int64) (int, error) {
@@ -68,8 +71,13 @@ func (f *slowFile) WriteAt(p []byte, _ int64) (int, error) {
 
 func (f *slowFile) Cached(int64) (cached, known bool) { return f.cached, true }
 
-func (f *slowFile) ReadAt(p []byte, _ int64) (int, error) {
-	if !f.cached {
+func (f *slowFile) Prefetch(pos, size int64) {
+	f.disk.transfer(size)
+	f.prefetched = pos + size
+}
+
+func (f *slowFile) ReadAt(p []byte, pos int64) (int, error) {
+	if !f.cached && pos+int64(len(p)) > f.prefetched {
 		f.disk.transfer(int64(len(p)))
 	}
 	return len(p), nil

@@ -64,18 +64,26 @@ type RangeWriter interface {
 	WriteBack(pos, size int64) error
 }
 
-// CacheProber is a File that may know which of its bytes can be read without the disk.
-type CacheProber interface {
+// PageCache is a File whose reads go through a cache.
+type PageCache interface {
+	// Cached reports whether the byte at pos can be read without the disk, if that is known.
 	Cached(pos int64) (cached, known bool)
+	// Prefetch starts to read a range. Unlike a read that misses the cache, it starts no readahead.
+	Prefetch(pos, size int64)
 }
 
-// Cached reports whether the byte at pos is in the page cache, if f knows that.
-func Cached(f File, pos int64) (cached, known bool) {
-	if prober, ok := f.(CacheProber); ok {
-		return prober.Cached(pos)
+// PageCacheOf returns the cache of f, or one that knows and does nothing.
+func PageCacheOf(f File) PageCache {
+	if cache, ok := f.(PageCache); ok {
+		return cache
 	}
-	return false, false
+	return noPageCache{}
 }
+
+type noPageCache struct{}
+
+func (noPageCache) Cached(int64) (cached, known bool) { return false, false }
+func (noPageCache) Prefetch(_, _ int64)               {}
 
 // ReadFile reads a whole file of at most limit bytes.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
