@@ -51,8 +51,10 @@ func (a *account) isAhead(limits backlogLimits) bool {
 	if a.unwritten+a.reserved >= limits.unwritten {
 		return true
 	}
-	isLarge := a.unsynced >= min(limits.unwritten, maxLateBacklog)
-	return isLarge && time.Since(a.runs.Front().Value.(*run).since) > limits.late
+	if a.unsynced < min(limits.unwritten, maxLateBacklog) {
+		return false
+	}
+	return a.late > 0 || time.Since(a.runs.Front().Value.(*run).since) > limits.late
 }
 
 // heldRequest is a Produce request that has had to wait.

@@ -30,6 +30,7 @@ type account struct {
 	toWrite   list.List // the runs that an early write can take, the next one first
 	unsynced  int64     // bytes
 	unwritten int64     // those of them that have not been sent to the disk
+	late      int       // runs with late set
 	writes    int       // early writes in progress
 
 	waiting  list.List // of *heldRequest, in order of arrival
@@ -44,6 +45,7 @@ type run struct {
 	since               time.Time
 	end                 int64 // offset after its last batch
 	unsynced, unwritten int64
+	late                bool // whatever its age; see maxChase
 	inRuns, inToWrite   *list.Element
 }
 
@@ -139,6 +141,18 @@ func (b *backlog) beginSync(l *Log, end int64) {
 	l.backlog.syncing = max(l.backlog.syncing, end)
 }
 
+// markLate holds back the busy writers of l until its sync has ended.
+func (b *backlog) markLate(l *Log) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range l.backlog.runs {
+		if !r.late {
+			r.late = true
+			r.account.late++
+		}
+	}
+}
+
 // remove forgets the runs of l below the offset end.
 func (b *backlog) remove(l *Log, end int64) {
 	b.mu.Lock()
@@ -153,6 +167,9 @@ func (b *backlog) removeLocked(l *Log, end int64) {
 		}
 		r.addUnwritten(-r.unwritten)
 		r.account.unsynced -= r.unsynced
+		if r.late {
+			r.account.late--
+		}
 		r.account.runs.Remove(r.inRuns)
 		b.advance(r.account)
 		return true

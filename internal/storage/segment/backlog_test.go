@@ -93,6 +93,20 @@ func TestBacklogFollowsTheSpeedOfTheDisk(t *testing.T) {
 	})
 }
 
+func TestSyncOfABusyLogDoesNotWaitForTheInterval(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		logs := d.topic("busy", 1, storage.FlushInterval)
+		d.produce(newTeam("busy"), logs, 8, 250_000, 120e6)
+		time.Sleep(2 * time.Second)
+		start := time.Now()
+		must(d.t, logs[0].Sync(d.ctx))
+		d.atMost("the sync", time.Since(start), 3*time.Second)
+	}, func(o *Options) {
+		o.FlushInterval = 30 * time.Second
+		o.MaxUnwrittenBytes = 30e6
+	})
+}
+
 func TestStallStopsOnlyBusyProducers(t *testing.T) {
 	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
 		busy, quiet := d.busy("busy", 8, 40e6), d.quiet("quiet", storage.FlushInterval)

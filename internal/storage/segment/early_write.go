@@ -97,6 +97,10 @@ func (l *Log) writeEarly(payer tenant.Name) {
 	l.writePass(payer)
 }
 
+// maxChase is how long catchUp follows a log's producers before its sync counts as late. A client may
+// wait for that sync, long before the flush interval ends.
+const maxChase = 500 * time.Millisecond
+
 // catchUp writes the log until little is left for an fsync, which would put all of that in the disk's
 // queue at once. A producer that keeps ahead of it is held back once the sync is late. The caller
 // holds syncMu.
@@ -107,6 +111,9 @@ func (l *Log) catchUp() {
 	start := time.Now()
 	little := l.store.turns.Speed().Step
 	for l.unwritten() > little && time.Since(start) < 2*l.store.o.lateAfter() {
+		if time.Since(start) > maxChase {
+			l.store.backlog.markLate(l)
+		}
 		passStart := time.Now()
 		l.writePass(l.store.backlog.mainWriter(l))
 		speed := l.store.turns.Speed()
