@@ -29,6 +29,7 @@ need npm npm # with node
 need g++ g++ # builds the codec of kafkajs-lz4
 need make make
 need curl curl
+need jq jq
 need openssl openssl
 need rpm rpm
 need systemd-analyze systemd
