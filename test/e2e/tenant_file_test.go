@@ -230,7 +230,7 @@ func (s *declaredTeams) declareExistingTenant() {
 func TestUpgradeLeavesAnAppliedTenantFileAlone(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
-	old := harness.Release(t, "7efe0423") // 0.5.0
+	old := harness.Release(t, harness.Releases["0.5.0"])
 	onNodeAndCluster(t, old, func(s *declaredTeams) {
 		s.declareUser("billing", "Read", "literal", "invoices")
 		s.await("billing", "topic consume invoices", "record of invoices")

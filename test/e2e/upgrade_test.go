@@ -128,7 +128,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 }
 
 // rollBackUntilNewFormat replaces the current broker with a release and upgrades again. It then
-// stores a tenant that the release cannot read, which must refuse the directory and leave it as it is.
+// stores a tenant in the newest format. A release that cannot read it must refuse the directory and leave it as it is.
 func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old, current string) {
 	t := s.t
 	resumeWith := func(binary string) {
@@ -168,6 +168,13 @@ func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old
 		t.Fatalf("got the tenants\n%swant shop", tenants)
 	}
 	s.stop()
+	if release.Since("0.5.0") {
+		resumeWith(old)
+		s.checkTenants(old, tenants)
+		s.stop()
+		resumeWith(current)
+		return
+	}
 	expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
 		p, err := harness.StartBroker(s.command(old, "start"))
 		if err == nil {

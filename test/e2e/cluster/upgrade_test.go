@@ -23,7 +23,7 @@ import (
 	"kaasd/test/soak"
 )
 
-// newFormat is the first format that a release cannot read.
+// newFormat is the first format that a release cannot read. It is empty if the release reads all.
 type newFormat struct {
 	flags   []string          // each makes "tenant create" use it
 	configs map[string]string // of a tenant that uses it
@@ -53,7 +53,7 @@ var (
 // a tenant raises the format.
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
-	formats := map[string]newFormat{"0.2.0": storedTenants, "0.3.0": storedTenants, harness.NewestRelease: teamKeys}
+	formats := map[string]newFormat{"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
 			if version != harness.NewestRelease {
@@ -74,6 +74,7 @@ func TestUpgradeAndRollBack(t *testing.T) {
 
 // Commands and the tenant file say that a broker of 0.4.0 is in their way. The file applies once it is gone.
 func TestNewTenantFeaturesWaitForTheLastOldBroker(t *testing.T) {
+	soak.Only(t)
 	t.Parallel()
 	u := prepareUpgrade(t, "0.4.0", teamKeys)
 	path := filepath.Join(t.TempDir(), "tenants.yaml")
@@ -144,7 +145,12 @@ func (u *upgrade) run(reported string) {
 	u.awaitHealthy()
 	u.killAllBut(u.Node(1))
 	u.restartWith(u.current, u.Node(2))
-	u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which " + u.format.lack)
+	readsAll := u.format.refusal == ""
+	if readsAll {
+		harness.Run(u.t, u.createTenant("--self-service --protected=orders"))
+	} else {
+		u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which " + u.format.lack)
+	}
 	if u.hasTenants {
 		harness.UseCommands(u.t, u.current, u.Node(1).Address, "new")
 	}
@@ -162,6 +168,10 @@ func (u *upgrade) run(reported string) {
 	}
 	u.awaitMetric(`kaasd_cluster_gc_deleted_objects_total{reason="wal"}`)
 	u.restartWith(u.current, u.Nodes...)
+	if readsAll {
+		u.verify()
+		return
+	}
 
 	harness.Run(u.t, u.createTenant(u.format.flags[0]))
 	u.stopAll()
