@@ -59,6 +59,7 @@ func (r *CommitRequest) describe(transactional bool) epoch.Commit {
 func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
 	s := c.shard.Load()
 	s.opts.markAhead(r.Topics)
+	s.opts.markLogStarts(r.Topics)
 	var next int64
 	var unchanged bool
 	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
@@ -79,6 +80,7 @@ func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r 
 			g.orderWrites(r.Topics)
 		}
 		if next, err = s.append(now, g, &offsetsCommitted{Group: name, Topics: r.Topics}); err == nil {
+			g.offsets.noteLosses(now, r.Topics)
 			g.offsets.put(r.Topics)
 		}
 		return err

@@ -30,7 +30,8 @@ type Topic struct {
 type Partition struct {
 	Partition int32
 	Committed
-	Unstable bool // set by fetches: an open transaction has an offset pending (KIP-447)
+	Unstable bool  // set by fetches: an open transaction has an offset pending (KIP-447)
+	LogStart int64 // set by commits if this broker leads the partition; not stored
 }
 
 // partitionsOf yields every partition in topics with its topic ID.
@@ -57,6 +58,7 @@ type topicOffsets struct {
 	id         kafka.TopicID
 	name       string
 	partitions map[int32]Committed
+	loss       recentLoss // not stored
 }
 
 func (o *offsets) get(topic kafka.TopicID, partition int32) (c Committed, ok bool) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/tenant"
@@ -23,6 +24,7 @@ type TopicLag struct {
 	Topic string
 	Lag   int64
 	// Deleted counts the offsets between the group's position and the start of the log, which Lag omits.
+	// It is at least the recentLoss.
 	Deleted int64
 	Partial bool // the offsets of a partition are unknown
 }
@@ -32,8 +34,9 @@ func (t TopicLag) unread() int64 { return t.Lag + t.Deleted }
 
 // Statuses returns all groups, sorted by name. It does not wait for the log.
 func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
+	now := time.Now()
 	for _, g := range c.shard.Load().all() {
-		g.read(func() { all = append(all, g.status(offsetsOf)) })
+		g.read(func() { all = append(all, g.status(now, offsetsOf)) })
 	}
 	return all
 }
@@ -53,7 +56,7 @@ func statuses(coordinators []*Coordinator, local PartitionOffsets) (all []Status
 	return all
 }
 
-func (g *group) status(offsetsOf PartitionOffsets) Status {
+func (g *group) status(now time.Time, offsetsOf PartitionOffsets) Status {
 	s := Status{Name: g.name, Type: g.members.Type(), Owner: g.holding.Tenant(), Summary: g.members.Summary()}
 	if m, ok := g.share(); ok {
 		s.Topics, s.LastCommit = shareLag(m, offsetsOf), m.LastAck()
@@ -68,10 +71,9 @@ func (g *group) status(offsetsOf PartitionOffsets) Status {
 				continue
 			}
 			sum.Lag += max(log.HighWatermark-max(c.Offset, log.Start), 0)
-			if c.Offset >= 0 { // clients commit -1 for no offset
-				sum.Deleted += max(log.Start-c.Offset, 0)
-			}
+			sum.Deleted += c.deletedBefore(log.Start)
 		}
+		sum.Deleted = max(sum.Deleted, t.loss.at(now))
 		s.Topics = append(s.Topics, sum)
 	}
 	return s

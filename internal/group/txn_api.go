@@ -28,6 +28,7 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 		return err
 	}
 	s.opts.markAhead(r.Topics)
+	s.opts.markLogStarts(r.Topics)
 	var next int64
 	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
 		if !s.guards.valid(key, guard) {
@@ -45,6 +46,7 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 			record.First = txn.first
 		}
 		if next, err = s.append(now, g, record); err == nil {
+			g.offsets.noteLosses(now, r.Topics)
 			g.addPending(record)
 		}
 		return err
