@@ -53,6 +53,7 @@ command again. If the target's login is in a namespace, names lose their tenant'
 	f.StringArrayVar(&t.set, "config", nil, configUsage)
 	f.StringArrayVar(&t.unset, "delete-config", nil, "`KEY` of a config of the source to leave out; may be repeated")
 	f.BoolVar(&t.options.KeepOffsets, "keep-offsets", false, "give each record its offset in the source; the target must be kaasd")
+	f.BoolVar(&t.options.AbortOpen, "abort-open", false, "with --keep-offsets, treat a backup's open transactions as aborted")
 	addAllowEmptyFlag(c, &t.allowEmpty)
 	f.BoolVar(&t.options.SkipGroups, "skip-groups", false, "leave all groups alone")
 	f.BoolVar(&t.options.AllowExpired, "allow-expired", false, "copy even if retention then deletes records")
@@ -81,6 +82,8 @@ func (t *topicCopy) checkFlags(c *cobra.Command, names []string) error {
 		return exit.Usagef("--all cannot be combined with the names of topics")
 	case t.options.To != "" && len(names) != 1:
 		return exit.Usagef("--to needs the name of exactly one topic")
+	case t.options.AbortOpen && (live || !t.options.KeepOffsets):
+		return exit.Usagef("--abort-open needs --from-backup and --keep-offsets")
 	}
 	return nil
 }

@@ -228,9 +228,25 @@ func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
 	s.b.want("topic consume t", `\Acommitted\ndecided\nplain\n\z`)
 	s.b.want("group export", `\Adecided,t,0,1\nexported 1 offset`)
 
-	s.b.want("topic copy a.t --to kept --keep-offsets --from-backup "+s.backup(cut), "3 new records", "is open at offset 4", "used again")
+	keep := "topic copy a.t --to kept --keep-offsets --from-backup " + s.backup(cut)
+	s.b.wantError(keep, exit.Failed, "from offset 5 of a.t-0 follow an open transaction.*--abort-open")
+	s.b.want(keep+" --abort-open", "2 new records", "is open at offset 4", "used again")
 	s.b.want("topic consume kept -o json", `\A.*"offset":2,.*committed.*\n.*"offset":5,.*decided.*\n.*"offset":6,.*plain.*\n\z`)
 	s.b.want("group export decided", `kept,0,4\n`)
+}
+
+func TestCopyOfABackupContinuesWithItsOpenTransaction(t *testing.T) {
+	s := startCopySite(t)
+	s.a.must("topic create t")
+	s.write(s.client(s.a), "t", "plain")
+	producer := s.client(s.a, kgo.TransactionalID("first"))
+	s.ok(producer.BeginTransaction())
+	s.write(producer, "t", "open")
+	s.b.want("topic copy a.t --keep-offsets --from-backup "+s.backup(s.data), "up to offset 1 of 2, where the transaction of producer")
+	s.ok(producer.EndTransaction(t.Context(), kgo.TryCommit))
+	s.b.want("topic copy a.t --keep-offsets --from-backup "+s.backup(s.data), "1 new record")
+	s.b.want("topic consume t", `\Aplain\nopen\n\z`)
+	s.b.wantError("topic copy t --keep-offsets --abort-open --from-bootstrap "+s.address, exit.Usage, "needs --from-backup")
 }
 
 func TestCopyStopsBeforeItChangesAnything(t *testing.T) {

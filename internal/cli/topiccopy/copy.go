@@ -37,6 +37,7 @@ type Options struct {
 	Configs client.Configs // replace those of the source; a nil value leaves one out
 
 	KeepOffsets  bool
+	AbortOpen    bool // with KeepOffsets, the open transactions of a backup become gaps and do not end the copy
 	SkipGroups   bool
 	AllowExpired bool // copy even if retention then deletes records
 
@@ -77,8 +78,8 @@ type Copy struct {
 	partitions   []*partition
 	rejected     map[string]error // configs that the target does not take, by key
 	moves        map[string]*move // by the name on the target
-	unmoved      []error
-	namesOffsets bool // the target stores a batch only at the offset that it names
+	omitted      []error          // groups and records that the run leaves out, for which it fails in the end
+	namesOffsets bool             // the target stores a batch only at the offset that it names
 	progress     progress
 }
 
@@ -88,8 +89,8 @@ type conflict struct{ error }
 // Groups returns the target's names of the groups to move.
 func (c *Copy) Groups() []string { return slices.Sorted(maps.Keys(c.moves)) }
 
-// Run makes the copy. If the topics are complete, moved is not nil, and an error is about the
-// other groups.
+// Run makes the copy. If the topics have their real configs, moved is not nil, and an error is
+// about the groups or records that were left out.
 func (c *Copy) Run(ctx context.Context) (moved []string, err error) {
 	if err := c.copyTopics(ctx); err != nil {
 		return nil, unfinished(ctx, err)

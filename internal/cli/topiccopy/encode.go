@@ -164,7 +164,8 @@ func (e *encoder) fill(end int64) {
 		return
 	}
 	if end > p.source.Start {
-		e.c.Notef("note: the offsets %d to %d of %s become an empty batch, at which kafka-go can go back to the start", p.end, end-1, p.target)
+		e.c.Notef("note: the offsets %d to %d of %s become an empty batch, at which kafka-go can repeat records or panic",
+			p.end, end-1, p.target)
 	}
 	e.endBatch()
 	for p.end < end {

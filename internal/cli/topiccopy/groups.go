@@ -57,7 +57,7 @@ func (c *Copy) planGroups(ctx context.Context, groups []Group) error {
 
 func (c *Copy) planGroup(g Group, partitions map[client.TopicPartition]*partition) {
 	if g.Err != nil {
-		c.unmoved = append(c.unmoved, fmt.Errorf("group %s was not moved: %w", g.Name, g.Err))
+		c.omitted = append(c.omitted, fmt.Errorf("group %s was not moved: %w", g.Name, g.Err))
 		return
 	}
 	var moved, foreign bool
@@ -108,7 +108,7 @@ func (c *Copy) noteRewinds(ctx context.Context) {
 // moveGroups commits the new positions. The error gives those that it could not commit.
 func (c *Copy) moveGroups(ctx context.Context) (moved []string, err error) {
 	moved = []string{}
-	failures := c.unmoved
+	failures := c.omitted
 	for _, name := range c.Groups() {
 		m := c.moves[name]
 		offsets := client.Offsets{}

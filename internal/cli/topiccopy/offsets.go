@@ -3,6 +3,7 @@ package topiccopy
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -10,6 +11,16 @@ import (
 
 // tailOffsets is the least that a run compares of a target that keeps its offsets.
 const tailOffsets = 256
+
+// repartitionTopic matches the topics that Kafka Streams trims as soon as it has processed them.
+var repartitionTopic = regexp.MustCompile(`-repartition$|(?i:-subscription-(registration|response)(-\d+)?-topic)$`)
+
+// isPurgedCopy reports whether the target's records, which the source has dropped, may be trimmed
+// without a comparison. Streams itself would have written the last one with a producer ID.
+func (p *partition) isPurgedCopy(last *digest) bool {
+	t := p.topic
+	return repartitionTopic.MatchString(t.Source) && repartitionTopic.MatchString(t.Target) && !last.producer.known
+}
 
 func (p *partition) errDiffers(offset int64) error {
 	return conflict{fmt.Errorf("%s differs from the source at offset %d, so it is no copy with the same offsets (%s)",
@@ -37,6 +48,8 @@ func (c *Copy) matchOffsets(ctx context.Context, p *partition) error {
 		return err
 	case last == nil:
 		return c.matchEmptied(ctx, p)
+	case last.offset < p.source.Start && p.isPurgedCopy(last):
+		return nil
 	case last.offset < p.source.Start && p.end == p.source.Stable:
 		p.unverified = true
 		return nil

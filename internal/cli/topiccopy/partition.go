@@ -1,6 +1,7 @@
 package topiccopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,6 +130,27 @@ func (c *Copy) verify(ctx context.Context, p *partition) error {
 			stored.records, p.target, p.taken.records, useAnotherName)}
 	case p.suspect:
 		return c.compareOffsets(ctx, p, 0)
+	case !c.namesOffsets && p.topic.unfinished:
+		return c.checkNotRepeated(ctx, p)
 	}
 	return nil
+}
+
+// checkNotRepeated fails if the target's first record follows the copy once more. A killed run that
+// had stored nothing leaves no producer ID to continue, so the broker cannot reject its late batch.
+func (c *Copy) checkNotRepeated(ctx context.Context, p *partition) error {
+	target := Live{c.Target}
+	now, err := target.current(ctx, p.target)
+	if err != nil || now.End == p.end {
+		return err
+	}
+	first := newReader(ctx, target, &p.target, 0, false)
+	defer first.stop()
+	extra := newReader(ctx, target, &now, p.end, false)
+	defer extra.stop()
+	if first.ok && extra.ok && first.sum == extra.sum {
+		return conflict{fmt.Errorf("a late batch of an earlier run has repeated records at offset %d of %s (%s)",
+			p.end, p.target, useAnotherName)}
+	}
+	return cmp.Or(first.err, extra.err)
 }

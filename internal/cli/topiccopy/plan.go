@@ -133,8 +133,10 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 		if c.KeepOffsets && p.Stable > record.MaxGapEnd {
 			return fmt.Errorf("%s ends at offset %d, and --keep-offsets works up to %d", p, p.Stable, int64(record.MaxGapEnd))
 		}
+		if err := c.planEnd(ctx, &p); err != nil {
+			return err
+		}
 		t.partitions = append(t.partitions, &partition{topic: t, source: p})
-		c.noteOpenTransaction(ctx, p)
 	}
 	c.Topics = append(c.Topics, t)
 	c.partitions = append(c.partitions, t.partitions...)
@@ -152,21 +154,6 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 		return cmp.Or(client.FindConfig(d.Configs, key).Value, defaults[key]) // a backup lacks its broker's defaults
 	})
 	return c.checkRetention(ctx, t, d)
-}
-
-func (c *Copy) noteOpenTransaction(ctx context.Context, p client.Partition) {
-	switch s := c.Source.(type) {
-	case Live:
-		if p.Stable < p.End {
-			c.Notef("note: %s is copied up to offset %d of %d, where %s is open", p, p.Stable, p.End, s.Cluster.OpenTransaction(ctx, p))
-		}
-	case *Backup:
-		open, _ := s.uncommitted(s.logOf(p.Topic, p.Index)) // Read reports the error
-		if c.KeepOffsets && len(open) > 0 {
-			c.Notef("warning: the transaction of producer %d is open at offset %d of %s, and becomes a gap; "+
-				"do not continue this copy from a source in which it has committed", open[0].ProducerID, open[0].FirstOffset, p)
-		}
-	}
 }
 
 // isLive reports whether the source can change.

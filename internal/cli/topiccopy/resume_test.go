@@ -22,7 +22,8 @@ type logSite struct {
 	*site
 	from   *client.Cluster
 	topics int
-	stamp  int64 // of all records
+	suffix string // of the source's name
+	stamp  int64  // of all records
 	notes  string
 }
 
@@ -38,7 +39,7 @@ func newLogSite(t *testing.T) *logSite {
 func (s *logSite) setSource(log string, configs ...string) {
 	ctx := s.t.Context()
 	s.topics++
-	name := fmt.Sprint("source", s.topics)
+	name := fmt.Sprint("source", s.topics, s.suffix)
 	s.Names = []string{name}
 	s.ok(s.from.CreateTopic(ctx, client.Topic{Name: name, Partitions: 1, Replicas: -1}, nil))
 	p := must(s.from.Partitions(ctx, name))[0]
@@ -320,4 +321,48 @@ func TestLateFirstBatchOfAPartition(t *testing.T) {
 	must(next.Run(t.Context()))
 	s.To = "source2"
 	s.wantTarget("0 0:b 1")
+}
+
+func TestLateBatchOfARunThatStoredNothing(t *testing.T) {
+	s := newLogSite(t)
+	ctx := t.Context()
+	s.setSource("0 0:a 1:b 2")
+	for _, key := range []string{"a", "of-an-application"} {
+		s.To = key
+		killed := s.plan()
+		s.ok(killed.prepare(ctx, killed.Topics[0]))
+		c := s.plan()
+		c.namesOffsets = false
+		s.ok(c.chooseProducers(ctx))
+		p := c.partitions[0]
+		s.ok(c.copyRecords(ctx, p))
+		must(s.Target.Append(ctx, &p.target, record.NewBuilder(record.None).Add(s.stamp, []byte(key), nil).Batch()))
+		err := c.verify(ctx, p)
+		if key == "a" {
+			s.wantError(err, "has repeated records at offset 2")
+		} else {
+			s.ok(err)
+		}
+	}
+}
+
+func TestPurgedRepartitionTopicContinues(t *testing.T) {
+	s := newLogSite(t)
+	s.KeepOffsets = true
+	for _, s.suffix = range []string{"-repartition", "-subscription-response-topic", "-SUBSCRIPTION-REGISTRATION-0000000006-topic"} {
+		s.To = "app" + s.suffix
+		for _, log := range []string{"0 0:a 1", "5 5:b 7", "9 9"} {
+			s.setSource(log)
+			s.copy()
+			s.wantTarget(log)
+		}
+	}
+	s.ok(s.Target.ProduceSync(t.Context(), &kgo.Record{Topic: s.To, Value: []byte("of Streams")}).FirstErr())
+	s.setSource("20 20:c 21")
+	s.wantNoPlan("none can be compared")
+
+	s.To = "archive"
+	s.copy()
+	s.setSource("30 30:d 31")
+	s.wantNoPlan("none can be compared")
 }
