@@ -78,22 +78,26 @@ func (w *writer) hasRoom() bool {
 	if window := &w.admission.window; window.limited() && w.backlog >= window.bytes {
 		return false
 	}
+	return len(w.unsealed) < maxUnsealed && !w.almostFull()
+}
+
+// almostFull reports whether only the quiet tenants' reserve is left. The caller holds mu.
+func (w *writer) almostFull() bool {
 	buffers := w.session.store.o.bufferBytes()
-	return len(w.unsealed) < maxUnsealed && w.memory < buffers-buffers/16 && !w.checkpointsBehind()
+	return w.memory >= buffers-buffers/16 || w.checkpointsBehind()
 }
 
 // pace delays the request after an admitted one. A limited window is thus spread over parallel
 // uploads. Nothing is reserved, so a client that is slow to send holds nobody up. The caller holds mu.
 func (w *writer) pace(size int64, now time.Time) {
 	a := &w.admission
-	period := minUploadTarget(w.interval())
 	perSecond := fullPace
 	if a.window.limited() {
-		perSecond = float64(a.window.bytes) / period.Seconds()
+		perSecond = float64(a.window.bytes) / minUploadTarget.Seconds()
 	}
 	cost := time.Duration(float64(size) / perSecond * float64(time.Second))
 	ahead := max(a.nextAt.Sub(now), -paceSlack)
-	a.nextAt = now.Add(min(ahead+cost, period))
+	a.nextAt = now.Add(min(ahead+cost, minUploadTarget))
 }
 
 // admitWaiting gives turns to the requests that may go now. The caller holds mu.

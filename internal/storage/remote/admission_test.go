@@ -56,6 +56,46 @@ func TestOnlyABusyTenantBesideAnotherWaits(t *testing.T) {
 	}
 }
 
+// Operators alert on backpressure, and a short backlog is no fault.
+func TestWaitForATurnIsNoBackpressure(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		n := c.start()
+		w := n.session.Load().writer
+		w.mu.Lock()
+		w.admission.window.bytes = minWindow
+		w.mu.Unlock()
+		n.admits("quiet", 100)
+		n.admits("busy", 1e6)
+		turn, done := n.AdmitProduce(tenantNamed("busy"), 1e6)
+		defer done()
+		equal(c, "the turn", hasTurn(turn), false)
+		equal(c, "backpressure", w.stats().backpressure, false)
+		w.setLimit(0)
+		equal(c, "backpressure with late checkpoints", w.stats().backpressure, true)
+	})
+}
+
+func TestLongIntervalsGetNoWindowAndNoProbes(t *testing.T) {
+	for interval, want := range map[time.Duration]bool{defaultWALInterval: true, AutoWALInterval: false, 50 * time.Millisecond: false} {
+		simulate(t, func(c *cluster) {
+			c.options.WALInterval = interval
+			n := c.start()
+			l := n.own(0)
+			c.commit(l, "measures the latency")
+			time.Sleep(probeOtherwise)
+			n.delayCalls(time.Second)
+			n.produce("busy", l, batchOf(strings.Repeat("x", minWindow/2)))
+			c.must(l.Wait(c.Context(), n.produce("quiet", l, batchOf("a"))))
+			w := n.session.Load().writer
+			w.mu.Lock()
+			window := w.admission.window
+			w.mu.Unlock()
+			equal(c, interval.String()+" probes", !window.probedAt.IsZero(), want)
+			equal(c, interval.String()+" adjusts the window", len(window.latencies) > 0, want)
+		})
+	}
+}
+
 func TestOutageEndsTheWaitWithItsError(t *testing.T) {
 	for want, outage := range map[kafka.Code]func(*node){
 		kafka.NotEnoughReplicas:   func(*node) { time.Sleep(minStall + time.Second) },
@@ -144,9 +184,9 @@ func TestWindowShrinksOnlyIfSmallUploadsAreFast(t *testing.T) {
 		for range 30 {
 			now = now.Add(time.Second)
 			if step.small > 0 {
-				u.observe(100, step.small, minAutoInterval, now)
+				u.observe(100, step.small, now)
 			}
-			u.observe(8<<20, step.large, minAutoInterval, now)
+			u.observe(8<<20, step.large, now)
 		}
 		if u.bytes != step.want {
 			t.Errorf("%s: got %d bytes, want %d", step.name, u.bytes, step.want)

@@ -199,7 +199,8 @@ func TestQuietTenantBesideBusyOnes(t *testing.T) {
 	for _, load := range []neighborLoad{
 		{name: "link", link: 40e6, putTime: nearStore, gain: 4},
 		{name: "link-checkpoints", link: 40e6, putTime: nearStore, length: 52 * time.Second, checkpoints: true, gain: 4},
-		{name: "link-auto", link: 40e6, putTime: nearStore, interval: AutoWALInterval, gain: 0.7},
+		{name: "link-auto", link: 40e6, putTime: nearStore, interval: AutoWALInterval, gain: 0.9},
+		{name: "link-250ms", link: 40e6, putTime: nearStore, interval: 250 * time.Millisecond, gain: 0.9},
 		{name: "link-two", link: 40e6, putTime: nearStore, connections: []int{4, 32}, request: 2e5, gain: 4},
 		{name: "link-drops", link: 40e6, firstLink: 400e6, putTime: nearStore, gain: 4},
 		{name: "link-s3", link: 40e6, putTime: s3Standard, gain: 3},

@@ -43,7 +43,7 @@ type Options struct {
 func DefaultOptions() Options {
 	return Options{
 		FS:                 vfs.OS(),
-		WALInterval:        25 * time.Millisecond,
+		WALInterval:        defaultWALInterval,
 		CheckpointInterval: LazyCheckpoints,
 		GCDelay:            10 * time.Minute,
 		Expiry:             storage.DefaultExpiry(),

@@ -7,6 +7,8 @@ const (
 	// the average upload time, between minAutoInterval and maxAutoInterval.
 	AutoWALInterval time.Duration = -1
 
+	defaultWALInterval = 25 * time.Millisecond
+
 	minAutoInterval = 25 * time.Millisecond
 	maxAutoInterval = 100 * time.Millisecond
 

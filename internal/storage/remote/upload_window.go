@@ -14,9 +14,9 @@ const (
 	fullWindow = maxUploads * wal.ObjectBytes
 	maxWindow  = fullWindow * 3 / 2
 
-	// An upload may take targetIntervals WAL intervals, so that as many run in parallel. It may also
+	// An upload may take minUploadTarget, so that all of them run in parallel. It may also
 	// take targetLatencies times the store's latency, so that this costs a tenth of its time at most.
-	targetIntervals = maxUploads
+	minUploadTarget = maxUploads * defaultWALInterval
 	targetLatencies = 10
 
 	// The store's latency is the median time of the last latencySamples objects below smallObject.
@@ -46,7 +46,7 @@ func (u *uploadWindow) limited() bool { return u.bytes < fullWindow }
 
 // observe adjusts the window by at most the size of a completed upload, so it can double with
 // each window of bytes.
-func (u *uploadWindow) observe(size int64, took, interval time.Duration, now time.Time) {
+func (u *uploadWindow) observe(size int64, took time.Duration, now time.Time) {
 	if size < smallObject {
 		u.latencies = append(u.latencies[max(len(u.latencies)+1-latencySamples, 0):], took)
 		u.sampledAt = now
@@ -56,13 +56,15 @@ func (u *uploadWindow) observe(size int64, took, interval time.Duration, now tim
 		return
 	}
 	latency := slices.Sorted(slices.Values(u.latencies))[len(u.latencies)/2]
-	target := max(minUploadTarget(interval), targetLatencies*latency)
+	target := max(minUploadTarget, targetLatencies*latency)
 	spare := max(1-float64(took)/float64(target), -1)
 	u.bytes = min(max(u.bytes+int64(spare*float64(size)), minWindow), maxWindow)
 }
 
-func minUploadTarget(interval time.Duration) time.Duration {
-	return targetIntervals * max(interval, minAutoInterval)
+// usesWindow is false if the operator has chosen fewer PUTs over latency. Parallel uploads then
+// need a backlog so long that pacing it adds to the wait, and the probes would add PUTs.
+func (o *Options) usesWindow() bool {
+	return o.WALInterval != AutoWALInterval && o.WALInterval <= defaultWALInterval
 }
 
 // startProbe reports whether a batch should get an object of its own.

@@ -104,7 +104,7 @@ func (w *writer) add(l *Log, b record.Batch) {
 // objectFor returns the object that takes the next batch. The caller holds mu.
 func (w *writer) objectFor(size int64) *pending {
 	probe := false
-	if w.backlog >= minWindow/2 && w.takesTurns() {
+	if w.backlog >= minWindow/2 && w.takesTurns() && w.session.store.o.usesWindow() {
 		probe = w.admission.window.startProbe(size, time.Now())
 	}
 	if n := len(w.unsealed); n > 0 {
@@ -195,7 +195,9 @@ func (w *writer) upload(p *pending, o *wal.Object) {
 	p.stored = true
 	now := time.Now()
 	w.timing.observe(now.Sub(p.sealed))
-	w.admission.window.observe(p.size, now.Sub(p.sealed), w.interval(), now)
+	if w.session.store.o.usesWindow() {
+		w.admission.window.observe(p.size, now.Sub(p.sealed), now)
+	}
 	signal(w.stored)
 }
 
@@ -256,7 +258,7 @@ type writerStats struct {
 	memory       int64
 	stalled      time.Duration // of the oldest unfinished upload
 	rejecting    bool
-	backpressure bool // all producers wait, or those of busy tenants
+	backpressure bool // producers wait for buffers or checkpoints, and not only for their turn
 	blocked      chan struct{}
 }
 
@@ -267,7 +269,8 @@ func (w *writer) stats() writerStats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	stats := writerStats{head: w.head, memory: w.memory, blocked: w.blocked, rejecting: w.stalled.Load()}
-	stats.backpressure = w.blocked != nil || !w.admission.queue.Empty()
+	busyTenantsWait := !w.admission.queue.Empty() && w.almostFull()
+	stats.backpressure = w.blocked != nil || busyTenantsWait
 	if n := w.storedCount(); n < len(w.sealed) {
 		stats.stalled = time.Since(w.sealed[n].sealed)
 	}
