@@ -49,33 +49,44 @@ func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 
 // pauseMembersFor is pauseMembers for any mute, given its expected length.
 func (s *session) pauseMembersFor(m server.Mute, wait time.Duration) server.Mute {
-	now := time.Now()
-	held := &memberMute{Mute: m}
-	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
-		h := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
-		if h != nil {
-			held.holds = append(held.holds, h)
-		}
-		return h == nil // the member has left
-	})
-	if len(held.holds) == 0 {
+	pauses := s.pauseSessions(wait)
+	if len(pauses) == 0 {
 		return m
 	}
-	return held
+	return &memberMute{Mute: m, pauses: pauses}
+}
+
+// sessionPauses are the paused session timeouts of a connection's members.
+type sessionPauses []*group.SessionPause
+
+func (s *session) pauseSessions(wait time.Duration) (pauses sessionPauses) {
+	now := time.Now()
+	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
+		p := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
+		if p != nil {
+			pauses = append(pauses, p)
+		}
+		return p == nil // the member has left
+	})
+	return pauses
+}
+
+func (pauses sessionPauses) resume() {
+	now := time.Now()
+	for _, p := range pauses {
+		p.Resume(now)
+	}
 }
 
 // memberMute is a mute that also pauses session timeouts.
 type memberMute struct {
 	server.Mute
-	holds []*group.SessionPause
+	pauses sessionPauses
 }
 
 // Done ends the mute and resumes the session timeouts.
 func (m *memberMute) Done() {
 	m.Mute.Done()
-	now := time.Now()
-	for _, h := range m.holds {
-		h.Resume(now)
-	}
-	m.holds = nil
+	m.pauses.resume()
+	m.pauses = nil
 }

@@ -232,6 +232,47 @@ func TestBackpressureDelaysOnlyProduce(t *testing.T) {
 	})
 }
 
+func TestMemberKeepsItsSessionWhileItWaitsForUploads(t *testing.T) {
+	for _, wait := range []string{"for its turn", "for capacity", "after it was read"} {
+		withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
+			defer r.runGroups()()
+			join := func(group string) *peer {
+				p := r.connect(plainListener)
+				member := p.newMember(5, joinRequest(group, "")).MemberID
+				p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: group, GenerationID: 1, MemberID: member})
+				return p
+			}
+			join("silent")
+			p := join("held")
+			const length = maxHold - time.Second
+			if wait == "for its turn" {
+				r.Backlog = &closedBacklog{turn: make(chan struct{})}
+			} else {
+				f.fullUntil = time.Now().Add(length)
+			}
+			req := produceTo("t", kafka.TopicID{}, 0, -1, batch("a"))
+			req.TimeoutMs = 30_000
+			frame := p.frame(kafka.KeyProduce, 12, req)
+			if wait == "after it was read" {
+				if _, err := p.session.Serve(t.Context(), &server.Request{Frame: frame, Received: time.Now()}); err != nil {
+					t.Fatal(err)
+				}
+			} else {
+				mute, _ := p.session.Admit(len(frame), head(frame))
+				time.Sleep(length)
+				mute.Done()
+			}
+			if got := r.nonEmptyGroups(); got != "held" {
+				t.Errorf("a request waits %s: got groups %q, want held", wait, got)
+			}
+			time.Sleep(length)
+			if got := r.nonEmptyGroups(); got != "" {
+				t.Errorf("a request has waited %s: got groups %q without heartbeats, want none", wait, got)
+			}
+		})
+	}
+}
+
 func TestDeleteRecordsTimesOut(t *testing.T) {
 	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, _ *fakeRemote) {
 		var resp message.DeleteRecordsResponse
