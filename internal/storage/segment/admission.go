@@ -77,7 +77,7 @@ func (s *Store) AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{
 	defer b.mu.Unlock()
 	a := b.accounts[writer]
 	if !b.mustWait(a) {
-		a = b.accounts[withoutClientID(writer)] // see maxRuns
+		a = b.accounts[otherClientIDs(writer)] // see maxRuns
 		if writer.ClientID == "" || !b.mustWait(a) {
 			return nil, nil
 		}

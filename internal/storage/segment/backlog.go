@@ -83,8 +83,8 @@ func (b *backlog) openRun(l *Log, writer turns.Tenant) *run {
 			return r
 		}
 	}
-	if len(l.backlog.runs) >= maxRuns && writer.ClientID != "" {
-		return b.openRun(l, withoutClientID(writer))
+	if len(l.backlog.runs) >= maxRuns && writer.ClientID != "" && writer != otherClientIDs(writer) {
+		return b.openRun(l, otherClientIDs(writer))
 	}
 	a := b.accounts[writer]
 	if a == nil {
@@ -101,8 +101,8 @@ func (b *backlog) openRun(l *Log, writer turns.Tenant) *run {
 // An anonymous client could otherwise add a run with each request.
 const maxRuns = 32
 
-func withoutClientID(writer turns.Tenant) turns.Tenant {
-	writer.ClientID = ""
+func otherClientIDs(writer turns.Tenant) turns.Tenant {
+	writer.ClientID = "_other"
 	return writer
 }
 

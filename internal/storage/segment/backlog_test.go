@@ -107,6 +107,32 @@ func TestSyncOfABusyLogDoesNotWaitForTheInterval(t *testing.T) {
 	})
 }
 
+func TestCommitDoesNotWaitForTheFlushersSlots(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		l := d.topic("quiet", 1, storage.FlushInterval)[0]
+		appendBatch(d.t, l, batch(1, 0, "x"))
+		f := newFlusher(d.Store)
+		f.slots.Resize(0)
+		time.AfterFunc(time.Second, func() { f.slots.Resize(1) })
+		d.clients.Go(func() { f.syncAlone(l) })
+		synctest.Wait()
+		start := time.Now()
+		must(d.t, l.Sync(d.ctx))
+		d.atMost("the sync", time.Since(start), time.Millisecond)
+	})
+}
+
+func TestClientWithoutAnIDHoldsNoOtherClient(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		d.busy("ANONYMOUS", 1, 200e6)
+		quiet := newTeam("ANONYMOUS")
+		quiet.writer.ClientID = "quiet"
+		d.produce(quiet, d.topic("quiet", 1, storage.FlushInterval), 1, 1000, 50_000)
+		time.Sleep(2 * time.Second)
+		d.neverWaited(quiet)
+	})
+}
+
 func TestStallStopsOnlyBusyProducers(t *testing.T) {
 	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
 		busy, quiet := d.busy("busy", 8, 40e6), d.quiet("quiet", storage.FlushInterval)

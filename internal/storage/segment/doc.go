@@ -176,8 +176,8 @@
 //
 // Store.propsMu follows Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
-// come last. backlog.mu precedes only the locks of Store.turns. Slots of the flusher, and then
-// of Store.turns or Store.syncs, are taken between Log.syncMu and Log.mu.
+// come last. backlog.mu precedes only the locks of Store.turns. A slot of Store.turns or
+// Store.syncs is taken between Log.syncMu and Log.mu.
 // Three paths go against this order and use TryLock: fileCache locks a segment to
 // close it, producer.Limiter locks another log to evict a producer, and a syncGroup
 // takes the syncMu of its logs while it has a slot.

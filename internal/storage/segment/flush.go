@@ -154,15 +154,18 @@ func (f *flusher) syncEach(wg *sync.WaitGroup, all []*Log) {
 
 func (f *flusher) syncAlone(l *Log) {
 	defer l.flushing.Store(false)
-	l.syncMu.Lock()
-	defer l.syncMu.Unlock()
-	l.catchUp() // the long part needs no slot
+	if l.hasLargeAppend() { // the long part needs no slot
+		l.syncMu.Lock()
+		l.catchUp()
+		l.syncMu.Unlock()
+	}
+	// With syncMu, this wait would also delay the log's commits.
 	key := l.syncTenant()
 	if turn := f.slots.Acquire(func() any { return key }); turn != nil {
 		<-turn
 	}
 	defer f.slots.Release()
-	_ = l.syncLocked(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
+	_ = l.sync(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
 }
 
 // forEach calls do for up to flushConcurrency logs at once.
