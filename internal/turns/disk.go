@@ -178,6 +178,7 @@ func (d *Disk) applySample() {
 	for _, bytes := range s.byTenant {
 		most = max(most, bytes)
 	}
-	d.speed.Tenants = float64(s.bytes) / float64(most)
+	// An average, or one short write of a small tenant would halve the part of a large one.
+	d.speed.Tenants += (float64(s.bytes)/float64(most) - d.speed.Tenants) / 4
 	d.sample = diskSample{byTenant: map[any]int64{}}
 }
