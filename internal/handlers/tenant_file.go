@@ -104,10 +104,12 @@ func asObstacle(err error, reasons ...string) error {
 // obstacleIn decides whether updates with these effects need the operator's consent.
 func obstacleIn(effects []tenantplan.Effect, review tenantplan.Review, updates tenantfile.Updates) error {
 	o := &tenantfile.Obstacle{Cause: tenantfile.Overwrite}
-	var stops []tenantplan.Effect // would stop kaasd tenant apply too, and hold up the whole entry
-	doubts := review.Reimports()  // are only notes of that command, and hold up no removal
+	var stops []tenantplan.Effect // would stop kaasd tenant apply too
+	doubts := review.Reimports()  // are only notes of that command
 	for _, e := range effects {
 		switch {
+		case e.DivertsRecords() && review.Removes(e.Users):
+			continue // a former member is meant to lose the tenant's topics
 		case e.DivertsRecords():
 			// The command stops only for a user who is connected. But none is at startup, and a retry
 			// would succeed while a producer reconnects.
@@ -135,7 +137,7 @@ func obstacleIn(effects []tenantplan.Effect, review tenantplan.Review, updates t
 	case len(doubts) > 0:
 		o.Cause = tenantfile.Diversion
 	}
-	o.SparesRemovals = len(stops) == 0
+	o.IsDoubt = len(stops) == 0
 	reasons := append(review.Outsiders(effects), overwrites...)
 	all := append(stops, doubts...)
 	for _, e := range all[:min(len(all), maxAuditedEffects)] {

@@ -175,7 +175,6 @@ type fileRun struct {
 //   - A login that arrives before its tenant is an outsider until then, and one that arrives later
 //     was never outside. So rights are compared around the tenant file's step, not the other file's.
 //   - An import that one version removes and a later one adds is a new import.
-//   - The removal of a member waits with its entry while that would divert a producer.
 //
 // TestTenantFileDecisions has those for a restricted user who is made an admin, and for the last member.
 func TestTenantFileDoesOnlyWhatItSays(t *testing.T) {
@@ -349,10 +348,6 @@ func (r *fileRun) checkProgress(old *stored.Tenant) {
 	isLate := shop.IsAdmin("shop.b") && !strings.Contains(r.keys["admins"], "shop.b")
 	for _, user := range []string{"kim", "lee"} {
 		isListed := strings.Contains(r.keys["users"], user)
-		isProducer := r.rules[user] == "All literal *" || r.rules[user] == "Write prefix inv" && isListed
-		if isProducer && shop.HasUser(user) != isListed && r.pending("shop").Cause == tenantfile.Diversion {
-			return
-		}
 		isLate = isLate || shop.HasUser(user) && !isListed
 	}
 	for _, user := range stored.SplitList(r.keys["restricted"]) {

@@ -102,14 +102,51 @@ func TestTenantFileDecisions(t *testing.T) {
 			file users: [a], imports: [pay=hr.pay]
 			pending ^rejected .*imported twice
 			want users=a imports=own=hr.pay`,
-		"a diverted producer holds up the whole entry": `
+		"a diverted producer stays outside, and keeps no member in": `
 			file users: [a, kim]
 			user new All literal *
 			file users: [a, new]
 			pending ^diversion .*user new can reach the data of tenant hr;
-			want users=a,kim
+			want users=a
 			user new All prefix a.
 			want users=a,new`,
+		"a producer with a wide rule is removed": `
+			file users: [a, kim]
+			topic a.t
+			user kim All literal *
+			restart users: [a], produce: 1
+			want users=a produce=1
+			former kim`,
+		"a diverted producer does not move, not even halfway": `
+			file users: [a, kim, lee]
+			topic a.t
+			user kim All literal *
+			entries name: hr, users: [hr, hr.*, kim] | name: a, namespace: true, users: [a]
+			pending ^diversion
+			want users=a,kim`,
+		"a takeover keeps no member in": `
+			file users: [a, kim]
+			login old
+			file users: [a, old]
+			pending ^takeover
+			want users=a`,
+		"another prefix keeps no member in, and lets none in": `
+			file users: [a, kim]
+			file users: [a], prefix: b.
+			pending ^names
+			want users=a
+			file users: [lee], prefix: b.
+			want users=a`,
+		"a first entry with another prefix changes nothing": `
+			set @a.users=kim,lee @a.prefix=b.
+			file users: [kim]
+			want users=kim,lee`,
+		"a stored credential holds up no other key": `
+			file users: [a, kim], admins: [a, kim], imports: [hr.pay]
+			login kim
+			file users: [a], imports: [], access: acl
+			pending ^rejected
+			want users=a,kim admins=a imports= access=acl`,
 		"a writer is diverted later": `
 			user a.export Write prefix inv
 			property auto.create.topics.enable=false
@@ -190,6 +227,11 @@ func (b *fileBroker) step(t *testing.T, line string) {
 	case "property":
 		key, value, _ := strings.Cut(rest, "=")
 		b.properties = map[string]string{key: value}
+	case "topic":
+		b.creators[rest] = "admin"
+		b.restoreTopics()
+	case "login":
+		alterScram(b.sessionOf("admin"), scramOps(rest+":1"))
 	case "public":
 		createACLs(b.sessionOf("admin"), rule("User:*", kafka.OpRead, kafka.ResourceTopic, rest))
 	case "set":

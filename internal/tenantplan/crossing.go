@@ -79,6 +79,12 @@ func (r Review) Reimports() (effects []Effect) {
 	return effects
 }
 
+// Removes reports whether all the users leave their tenants, and join no other.
+func (r Review) Removes(users List) bool {
+	isOther := func(user string) bool { return r.Old.OfUser(user) == nil || r.Next.OfUser(user) != nil }
+	return users.More == 0 && !slices.ContainsFunc(users.Names, isOther)
+}
+
 // AddsToNamespace reports whether any user may join a namespace.
 func (r Review) AddsToNamespace() bool {
 	return slices.ContainsFunc(r.Changes, func(c stored.Change) bool {

@@ -61,7 +61,7 @@ func startDeclaredTeams(t *testing.T, binary string, brokers int) *declaredTeams
 	harness.Must(t, start())
 	t.Cleanup(func() { s.brokers[0].Kill() })
 	s.await("admin", "tenant list", `\nshop .*no\n$`)
-	s.kaasd("admin", "topic create invoices hr.pay hr.v2 shop.cards")
+	s.kaasd("admin", "topic create invoices hr.pay hr.v2 shop.cards ads.clicks")
 	for _, topic := range []string{"invoices", "hr.pay"} {
 		cmd := s.command("topic produce " + topic + " --command-config admin.properties")
 		cmd.Stdin = strings.NewReader("record of " + topic + "\n")
@@ -184,7 +184,7 @@ func (s *declaredTeams) joinAndLeaveNamespaces() {
 	for _, b := range s.brokers {
 		harness.Must(s.t, b.Start())
 	}
-	s.awaitPending("crm", `still outside.*crm\.app can reach the data of tenant hr, shop`)
+	s.awaitPending("crm", `still outside.*crm\.app can reach the data of tenant ads, hr, shop`)
 	finish := s.awaitPending("billing", `billing\.invoices instead of invoices`)
 	s.await("billing", "topic consume invoices", "record of invoices")
 	s.kaasd("admin", finish)

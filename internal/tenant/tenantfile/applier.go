@@ -48,8 +48,9 @@ type Obstacle struct {
 	Cause  Cause
 	Reason string
 	Flags  []string // of kaasd tenant apply, that allow the change
-	// SparesRemovals is set if what takes access away is applied meanwhile.
-	SparesRemovals bool
+	// IsDoubt is set if kaasd tenant apply would not stop. Members then leave even if that splits a
+	// move between tenants, or lets new users replace the last ones.
+	IsDoubt bool
 }
 
 func (o *Obstacle) Error() string { return o.Reason }
@@ -245,22 +246,36 @@ func (r *round) store(ctx context.Context, groups []Updates) {
 	}
 }
 
-// hold leaves a group pending. If the obstacle allows it, it stores what takes access away.
+// hold leaves a group pending, but stores what takes access away.
 func (r *round) hold(ctx context.Context, updates Updates, o *Obstacle) {
 	p := Pending{Cause: o.Cause, Reason: shorten(o.Reason), Command: r.command(updates, o)}
-	isConflict := o.Cause == Rejected && r.conflictsWithTeam(updates)
-	if o.SparesRemovals || isConflict {
-		if parts := updates.removals(); len(parts) > 0 {
-			err := r.broker.Store(ctx, parts)
-			if err != nil {
-				p.Reason += "; what takes access away is not applied either: " + shorten(err.Error())
-			}
+	if o.Cause != Waiting {
+		err := r.storeRemovals(ctx, updates, o.IsDoubt || r.conflictsWithTeam(updates))
+		if err != nil && err.Error() != o.Reason {
+			p.Reason += "; a removal of access is not applied either: " + shorten(err.Error())
 		}
 	}
 	if keys := updates.resetByApply(); len(keys) > 0 && p.Command != "" {
 		p.Reason += "; kaasd tenant apply would also reset " + shorten(strings.Join(keys, ", "))
 	}
 	r.leave(updates.names(), p)
+}
+
+// storeRemovals returns the first error. The broker rejects the removal of a user who has a stored
+// credential, and of an import that a group subscribes to. Neither holds up the other keys.
+func (r *round) storeRemovals(ctx context.Context, updates Updates, allLeave bool) (first error) {
+	for _, skipped := range [][]string{nil, {stored.KeyImports}, {stored.KeyUsers}, {stored.KeyImports, stored.KeyUsers}} {
+		parts := updates.removals(allLeave, skipped)
+		if len(parts) == 0 {
+			continue
+		}
+		err := r.broker.Store(ctx, parts)
+		first = cmp.Or(first, err)
+		if _, isObstacle := errors.AsType[*Obstacle](err); !isObstacle {
+			break
+		}
+	}
+	return first
 }
 
 // conflictsWithTeam reports whether a merged list is invalid. A team must not be able to keep a

@@ -231,7 +231,8 @@ func TestEntriesThatExchangeUsersAreAppliedTogether(t *testing.T) {
 	if got, want := f.Pending()[0].Command, "--only a,b,c --adopt"; !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want %q at its end", got, want)
 	}
-	f.want("a", "users", "a,x.*")
+	f.want("a", "users", "a,x.1") // the rest of x.* is removed, not moved
+	f.want("b", "users", "b,y")
 	f.want("ab", "prefix", "ab.")
 	f.want("d", "prefix", "d.")
 

@@ -10,8 +10,8 @@
 //     lists that a team can set, the same holds for each item.
 //  2. The file deletes no tenant, and changes no prefix or namespace.
 //  3. An entry is applied whole or not at all, in one commit with the entries that it exchanges
-//     users with. One that is pending holds up no other. The exception is an Obstacle with
-//     SparesRemovals: what takes access away is then applied at once.
+//     users with. One that is pending holds up no other. The exception is what takes access
+//     away, which is applied at once.
 //  4. A version of the file that cannot be read changes nothing.
 //
 // # In a cluster

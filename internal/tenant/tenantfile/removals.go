@@ -19,12 +19,16 @@ type removals struct {
 func (all Updates) AreRemovals() bool { return len(all) > 0 && all[0].part != nil }
 
 // removals returns the parts of the updates that take access away, and are not applied yet.
-func (all Updates) removals() (parts Updates) {
+// Without allLeave, a tenant keeps its last users, and those who move to another one.
+func (all Updates) removals(allLeave bool, skippedKeys []string) (parts Updates) {
 	for _, u := range all {
 		if u.Old == nil {
 			continue
 		}
-		u.part = u.removals()
+		if len(u.Old.FromFile) == 0 && u.changedName() != "" {
+			continue // the entry may be meant for another team
+		}
+		u.part = u.removals(all.remainingUsers(u, allLeave), skippedKeys)
 		if len(u.part.changes) > 0 || !maps.Equal(u.part.fromFile, u.Old.FromFile) {
 			parts = append(parts, u)
 		}
@@ -32,17 +36,39 @@ func (all Updates) removals() (parts Updates) {
 	return parts
 }
 
-func (u Update) removals() *removals {
+// remainingUsers returns the list to which the users of u are narrowed, or "" if all stay.
+func (all Updates) remainingUsers(u Update, allLeave bool) string {
+	users := u.Entry.Configs[stored.KeyUsers]
+	// Only a written list may bring in new users so that the last ones can leave; see narrow.
+	if allLeave && u.Entry.Written[stored.KeyUsers] != "" {
+		return users
+	}
+	if !allLeave {
+		for _, other := range all {
+			users = union(users, other.Entry.Configs[stored.KeyUsers])
+		}
+	}
+	return commonUsers(u.Old.Configs[stored.KeyUsers], users)
+}
+
+func (u Update) removals(users string, skippedKeys []string) *removals {
 	r := &removals{changes: map[string]string{}, fromFile: maps.Clone(u.Old.FromFile)}
 	changes, declared := u.changes(), u.Entry.Declared()
+	for _, key := range skippedKeys {
+		delete(changes, key)
+	}
+	if changes[stored.KeyUsers] != "" && users != "" {
+		changes[stored.KeyUsers] = users
+		declared[stored.KeyUsers] = union(declared[stored.KeyUsers], users)
+	} else {
+		delete(changes, stored.KeyUsers)
+	}
 	next := maps.Clone(u.Old.Configs)
 	for _, key := range stored.Keys { // users and admins come before the keys that depend on them
 		name := key.Name
 		value, isChanged := changes[name]
 		takesAway := false
-		// Only a written list may bring in new users so that the last ones can leave; see narrow.
-		swapsForDefault := name == stored.KeyUsers && u.Entry.Written[name] == "" && !u.Entry.SharesUsers(u.Old)
-		if isChanged && !u.replacesByDefault(name) && !swapsForDefault {
+		if isChanged && !u.replacesByDefault(name) {
 			takesAway = r.record(key, declared[name], next)
 		}
 		if !takesAway {
@@ -78,7 +104,7 @@ func narrow(key, old, next string, tenant map[string]string) string {
 	switch key {
 	case stored.KeyUsers:
 		// A tenant needs users, so the last ones can leave only if the new ones join.
-		return cmp.Or(union(coveredBy(next, old), coveredBy(old, next)), next)
+		return cmp.Or(commonUsers(old, next), next)
 	case stored.KeyAdmins:
 		return coveredBy(tenant[stored.KeyUsers], coveredBy(next, old))
 	case stored.KeyRestricted:
@@ -106,6 +132,8 @@ func narrow(key, old, next string, tenant map[string]string) string {
 	}
 	return old
 }
+
+func commonUsers(a, b string) string { return union(coveredBy(b, a), coveredBy(a, b)) }
 
 // coveredBy returns those names and prefixes in list that lie within one of the patterns.
 func coveredBy(patterns, list string) string {
