@@ -177,8 +177,16 @@ func TestTenantFileDecisions(t *testing.T) {
 			restart users: [kim], admins: [], produce: 1
 			file users: [kim]
 			want admins=kim
-			file users: [kim], admins: []
+			restart users: [kim], admins: []
 			want admins=`,
+		"empty admins apply once while the entry is pending": `
+			file users: [kim], imports: [v=hr.pay]
+			file users: [kim], imports: [v=hr.v2]
+			set @a.admins=kim
+			restart users: [kim], imports: [v=hr.v2], admins: []
+			want admins=
+			set @a.admins=kim
+			want admins=kim`,
 		"a former member is reported while it has access": `
 			file users: [a, kim, lee, max]
 			user kim Read literal *

@@ -144,7 +144,7 @@ func (s *declaredTeams) awaitMetric(name string, want float64) {
 func TestEditOfTheTenantFileDoesOnlyWhatItSays(t *testing.T) {
 	t.Parallel()
 	onNodeAndCluster(t, harness.Binary(t), func(s *declaredTeams) {
-		s.declareUser("kim", "Read", "literal", "*")
+		s.declareUser("kim", "All", "literal", "*")
 		s.declareUser("billing", "Read", "literal", "invoices")
 		s.editListsOfATeam()
 		s.joinAndLeaveNamespaces()
@@ -224,6 +224,13 @@ func (s *declaredTeams) declareExistingTenant() {
 	s.awaitPending("bank", `write users: \[alice\]`)
 	s.declare("bank", "produce: 20MiB, users: [alice], admins: []")
 	s.await("admin", "tenant describe bank", `users +alice\n +prefix +bank\.\n +produce +20MiB`)
+
+	s.kaasd("admin", "tenant set bank --admins alice")
+	s.declare("bank", "produce: 20MiB, users: [alice]")
+	s.declare("last", "admins: []")
+	s.await("admin", "tenant list", `\nlast `)
+	s.declare("bank", "produce: 20MiB, users: [alice], admins: []")
+	s.await("admin", "tenant describe bank", `users +alice\n +prefix`)
 }
 
 // 0.5.0 has applied entries that would now be pending, or be applied in another way.
@@ -235,6 +242,8 @@ func TestUpgradeLeavesAnAppliedTenantFileAlone(t *testing.T) {
 		s.declareUser("billing", "Read", "literal", "invoices")
 		s.await("billing", "topic consume invoices", "record of invoices")
 		s.kaasd("admin", "tenant create bank --users alice --admins alice")
+		s.kaasd("admin", "tenant create aid --users bob --admins bob")
+		s.declare("aid", "users: [bob]")
 		s.declare("bank", "users: [alice], admins: []")
 		s.declare("billing", "namespace: true, restricted: []")
 		s.await("admin", "tenant list", `\nbilling `)

@@ -60,6 +60,8 @@ type Report struct {
 	Broker   kafka.BrokerID
 	Checksum string    // empty without a file
 	Pending  []Pending // only from the controller
+	// KnowsNotes is false for 0.5.0, which would report a tenant with adminsNote as pending.
+	KnowsNotes bool
 }
 
 // Applier makes the stored tenants follow a Source.
@@ -70,9 +72,6 @@ type Applier struct {
 	pending atomic.Pointer[[]Pending]
 
 	logged *version // whose pending changes the log has; only Apply uses it
-	// emptiedAdmins has the tenants with admins whose entries have changed to "admins: []". FromFile
-	// does not tell that from an omitted key. Only Apply uses it.
-	emptiedAdmins map[string]bool
 }
 
 // NewApplier returns an Applier that has applied nothing yet.
@@ -118,23 +117,11 @@ func (a *Applier) Apply(ctx context.Context) {
 	// The tenants are read first: see step 3 in the package comment.
 	current := a.broker.Tenants()
 	r := round{broker: a.broker, path: a.source.opts.Path, file: a.source.active.Load(), current: current}
-	a.findEmptiedAdmins(r.file, current)
-	r.run(ctx, r.file.updates(current, a.emptiedAdmins))
+	r.run(ctx)
 	if ctx.Err() == nil {
 		slices.SortFunc(r.pending, byTenant)
 		a.publish(r.file, r.pending)
 	}
-}
-
-func (a *Applier) findEmptiedAdmins(file *version, current *stored.Set) {
-	found := map[string]bool{}
-	for _, t := range current.All() {
-		entry, before := file.tenants[t.Name], cmp.Or(a.logged, file).tenants[t.Name]
-		if len(t.Admins) > 0 && entry != nil && hasEmptyAdmins(entry) {
-			found[t.Name] = a.emptiedAdmins[t.Name] || before == nil || !hasEmptyAdmins(before)
-		}
-	}
-	a.emptiedAdmins = found
 }
 
 // publish logs what has become pending, and updates the metric.
@@ -174,11 +161,15 @@ type round struct {
 	file    *version
 	current *stored.Set
 	pending []Pending
+
+	hasOldBroker bool // one lacks Report.KnowsNotes
 }
 
-func (r *round) run(ctx context.Context, updates Updates) {
+func (r *round) run(ctx context.Context) {
+	updates := r.file.updates(r.current, true)
 	removed := r.file.removed(r.current)
-	if len(updates) == 0 && len(removed) == 0 {
+	// A note must go when a broker is rolled back.
+	if len(updates) == 0 && len(removed) == 0 && !slices.ContainsFunc(r.current.All(), hasAdminsNote) {
 		return
 	}
 	ofController, err := r.agree(ctx)
@@ -190,6 +181,9 @@ func (r *round) run(ctx context.Context, updates Updates) {
 		r.leave([]string{name}, Pending{
 			Cause: Removed, Reason: "it is no longer in the file, which deletes no tenant", Command: "kaasd tenant delete " + name,
 		})
+	}
+	if r.hasOldBroker {
+		updates = r.file.updates(r.current, false)
 	}
 	if r.broker.IsController() {
 		r.store(ctx, updates.groups())
@@ -210,6 +204,9 @@ func (r *round) agree(ctx context.Context) (ofController []Pending, err error) {
 	for _, report := range reports {
 		if report.Checksum != r.file.checksum {
 			return nil, fmt.Errorf("broker %d has another tenant file, or none (give all brokers the same file)", report.Broker)
+		}
+		if !report.KnowsNotes {
+			r.hasOldBroker = true
 		}
 		if len(report.Pending) > 0 {
 			ofController = report.Pending
@@ -312,6 +309,10 @@ func (r *round) command(updates Updates, o *Obstacle) string {
 // leave records tenants as pending.
 func (r *round) leave(tenants []string, why Pending) {
 	for _, name := range tenants {
+		u := Update{Old: r.current.Get(name), Entry: r.file.tenants[name]}
+		if u.Entry != nil && u.isOnlyNote() {
+			continue
+		}
 		why.Tenant = name
 		r.pending = append(r.pending, why)
 	}

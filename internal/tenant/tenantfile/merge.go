@@ -31,7 +31,7 @@ func (u Update) changes() map[string]string {
 		}
 	}
 	isFirst := len(old.FromFile) == 0
-	if hasEmptyAdmins(u.Entry) && (isFirst || u.emptiesAdmins) {
+	if hasEmptyAdmins(u.Entry) && (isFirst || hasAdminsNote(old)) {
 		changes[stored.KeyAdmins] = ""
 	}
 	return changes

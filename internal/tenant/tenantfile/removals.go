@@ -79,6 +79,11 @@ func (u Update) removals(users string, skippedKeys []string) *removals {
 			r.changes[name] = next[name]
 		}
 	}
+	if hasEmptyAdmins(u.Entry) {
+		delete(r.fromFile, adminsNote)
+	} else if u.needsAdminsNote() && len(r.fromFile) > 0 {
+		r.fromFile[adminsNote] = ""
+	}
 	return r
 }
 

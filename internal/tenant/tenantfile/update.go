@@ -12,8 +12,8 @@ type Update struct {
 	Old   *stored.Tenant // nil if the tenant does not exist
 	Entry *stored.Tenant
 
-	emptiesAdmins bool      // see Applier.emptiedAdmins
-	part          *removals // if set, the rest of the entry stays pending
+	withNote bool      // adminsNote may be stored
+	part     *removals // if set, the rest of the entry stays pending
 }
 
 // Updates are stored in one commit.
@@ -24,14 +24,43 @@ func (u Update) FromFile() map[string]string {
 	if u.part != nil {
 		return u.part.fromFile
 	}
-	return u.Entry.Declared()
+	keys := u.Entry.Declared()
+	if u.needsAdminsNote() {
+		keys[adminsNote] = ""
+	}
+	return keys
+}
+
+// adminsNote is in FromFile while a tenant has admins from a command, and its entry omits that key.
+// FromFile otherwise has the same form for "admins: []", so writing that would be no change.
+// The note is no key of a tenant, and 0.5.0 drops it.
+const adminsNote = "#admins omitted"
+
+func hasAdminsNote(t *stored.Tenant) bool {
+	_, found := t.FromFile[adminsNote]
+	return found
+}
+
+func (u Update) needsAdminsNote() bool {
+	isOmitted := len(u.Entry.Admins) == 0 && !hasEmptyAdmins(u.Entry)
+	return u.withNote && isOmitted && u.Old != nil && len(u.Old.Admins) > 0 && u.Old.FromFile[stored.KeyAdmins] == ""
+}
+
+// isOnlyNote reports whether the entry is applied, and only adminsNote is outdated.
+func (u Update) isOnlyNote() bool {
+	if u.Old == nil || u.changedName() != "" || len(u.changes()) > 0 {
+		return false
+	}
+	applied := maps.Clone(u.Old.FromFile)
+	delete(applied, adminsNote)
+	return maps.Equal(applied, u.Entry.Declared())
 }
 
 // updates returns the entries that differ from what was last applied, sorted by name.
-func (v *version) updates(current *stored.Set, emptiedAdmins map[string]bool) (all Updates) {
+func (v *version) updates(current *stored.Set, withNotes bool) (all Updates) {
 	for _, name := range slices.Sorted(maps.Keys(v.tenants)) {
-		u := Update{Old: current.Get(name), Entry: v.tenants[name], emptiesAdmins: emptiedAdmins[name]}
-		if u.Old == nil || !maps.Equal(u.Old.FromFile, u.FromFile()) || u.changedName() != "" || u.emptiesAdmins {
+		u := Update{Old: current.Get(name), Entry: v.tenants[name], withNote: withNotes}
+		if u.Old == nil || !maps.Equal(u.Old.FromFile, u.FromFile()) || u.changedName() != "" {
 			all = append(all, u)
 		}
 	}
