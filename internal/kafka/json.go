@@ -2,12 +2,25 @@ package kafka
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 )
+
+// FitJSON returns the JSON of shortened(n), and halves n until that fits into a Kafka string.
+// shortened(0) must fit, and its type must be one that json.Marshal always accepts.
+func FitJSON[T any](n int, shortened func(n int) T) string {
+	for ; ; n /= 2 {
+		text, _ := json.Marshal(shortened(n))
+		if len(text) < math.MaxInt16 || n == 0 {
+			return string(text)
+		}
+	}
+}
 
 // EscapeJSON returns a writer that escapes the non-printing characters that JSON
 // allows in strings, such as DEL, C1 controls and bidirectional overrides. The

@@ -2,13 +2,10 @@ package tenantplan
 
 import (
 	"cmp"
-	"encoding/json"
-	"math"
 	"slices"
-)
 
-// maxBytes is what a Kafka string holds.
-const maxBytes = math.MaxInt16 - 1
+	"kaasd/internal/kafka"
+)
 
 // Plan lists the effects of a change, first those that need a flag.
 type Plan struct {
@@ -75,36 +72,22 @@ func (p Plan) Summary(n int) Plan {
 
 // Encode returns p as JSON that fits into a Kafka string. It shortens the lists, and then omits effects.
 func (p Plan) Encode() string {
-	effects, names := 256, 1024
-	for {
+	const maxEffects, maxNames = 256, 1024
+	return kafka.FitJSON(maxEffects*maxNames, func(n int) Plan {
+		names := max(1, n/maxEffects)
 		short := Plan{Effects: []Effect{}}
-		for _, e := range p.Summary(effects).Effects {
+		for _, e := range p.Summary(min(n, maxEffects)).Effects {
 			e.Users = e.Users.shortened(names)
 			e.Connected = e.Connected.shortened(names)
 			e.Names = e.Names.shortened(names)
 			short.Effects = append(short.Effects, e)
 		}
-		text, _ := json.Marshal(short) // strings and integers cannot fail
-		switch {
-		case len(text) <= maxBytes:
-			return string(text)
-		case names > 1:
-			names /= 4
-		default:
-			effects /= 2
-		}
-	}
+		return short
+	})
 }
 
 // Encode returns as much of l as fits into a Kafka string, as JSON.
-func (l List) Encode() string {
-	for n := 2048; ; n /= 2 {
-		text, _ := json.Marshal(l.shortened(n)) // strings and integers cannot fail
-		if len(text) <= maxBytes {
-			return string(text)
-		}
-	}
-}
+func (l List) Encode() string { return kafka.FitJSON(2048, l.shortened) }
 
 func (l List) shortened(n int) List {
 	return l.first(n).Visible(func(name string) (string, bool) { return shorten(name), true })

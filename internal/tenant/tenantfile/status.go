@@ -1,12 +1,11 @@
 package tenantfile
 
 import (
-	"encoding/json"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/watch"
 )
@@ -72,15 +71,11 @@ func (a *Applier) Status() Status {
 // Encode returns s as JSON that fits into a Kafka string.
 func (s Status) Encode() string {
 	s.Error = shorten(s.Error)
-	for {
-		text, _ := json.Marshal(s) // cannot fail for these types
-		if len(text) < math.MaxInt16 || len(s.Pending) == 0 {
-			return string(text)
-		}
-		keep := len(s.Pending) / 2
-		s.Omitted += len(s.Pending) - keep
-		s.Pending = s.Pending[:keep]
-	}
+	return kafka.FitJSON(len(s.Pending), func(n int) Status {
+		s.Omitted += len(s.Pending) - n
+		s.Pending = s.Pending[:n]
+		return s
+	})
 }
 
 // Difference is a key whose stored value is not the file's.
