@@ -83,10 +83,7 @@ func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, s
 
 // full returns an ACL as the broker stores it for the caller.
 func (n aclTenantNotes) full(a aclrule.ACL) (kafka.ACL, error) {
-	acl := kafka.ACL{
-		Principal: a.Principal, Permission: kafka.Permission(a.Permission), Operation: kafka.Operation(a.Operation),
-		Type: kafka.ResourceType(a.Type), Name: a.Name, Pattern: kafka.PatternType(a.Pattern),
-	}
+	acl := a.ForBroker()
 	if n.own == nil {
 		return acl, nil
 	}

@@ -94,6 +94,17 @@ func (a ACL) String() string {
 	return fmt.Sprintf("%s %s from %s to %s %s:%s %s", a.Permission, a.Principal, a.Host, a.Operation, a.Type, a.Name, a.Pattern)
 }
 
+// Words formats the ACL as commands print it.
+func (a ACL) Words() string {
+	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)",
+		Word(a.Permission), a.Principal, a.Host, Word(a.Operation), Word(a.Type), a.Name, Word(a.Pattern))
+}
+
+// Word returns the name of a Kafka constant as flags and tables spell it, such as describe-configs.
+func Word(constant fmt.Stringer) string {
+	return strings.ReplaceAll(strings.ToLower(constant.String()), "_", "-")
+}
+
 // Compare orders ACLs by resource pattern, and then by their other fields.
 func (a ACL) Compare(b ACL) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),

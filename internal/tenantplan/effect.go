@@ -91,7 +91,7 @@ func (e Effect) IsAboutData() bool {
 
 // Includes reports whether op is among the Operations.
 func (e Effect) Includes(op kafka.Operation) bool {
-	return e.Operations == "all" || slices.Contains(strings.Split(e.Operations, ","), word(op))
+	return e.Operations == "all" || slices.Contains(strings.Split(e.Operations, ","), kafka.Word(op))
 }
 
 // DivertsRecords reports whether what Users produce would go to another topic.

@@ -36,7 +36,7 @@ func (p *planner) findImportable() {
 			}
 			wasUsable := adminsImport(old) && old.Name == next.Name && auth.ImportCouldUse(p.Old, old, a)
 			if !wasUsable {
-				p.effect(Effect{Kind: Importable, Tenant: next.Name, Of: OfACL}).Names.add(aclText(a))
+				p.effect(Effect{Kind: Importable, Tenant: next.Name, Of: OfACL}).Names.add(a.Words())
 			}
 		}
 	}

@@ -1,9 +1,7 @@
 package tenantplan
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
@@ -111,7 +109,7 @@ func (p *planner) compareLoginOwners() {
 func (p *planner) transferACLs(acls *auth.Index, declared bool) {
 	for a := range acls.All() {
 		if claim := ClaimOfACL(a); !slices.Equal(claim.owners(p.Old), claim.owners(p.Next)) {
-			p.transfer(Effect{Of: OfACL, Declared: declared}, aclText(a), claim)
+			p.transfer(Effect{Of: OfACL, Declared: declared}, a.Words(), claim)
 		}
 	}
 }
@@ -131,14 +129,4 @@ func (p *planner) transfer(e Effect, name string, claim Claim) {
 	report(old, next)
 	e.Kind, e.Flag = Takeover, FlagAdopt
 	report(next, old)
-}
-
-// aclText spells a rule as kaasd acl does.
-func aclText(a kafka.ACL) string {
-	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)",
-		word(a.Permission), a.Principal, a.Host, word(a.Operation), word(a.Type), a.Name, word(a.Pattern))
-}
-
-func word(constant fmt.Stringer) string {
-	return strings.ReplaceAll(strings.ToLower(constant.String()), "_", "-")
 }

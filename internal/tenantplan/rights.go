@@ -169,7 +169,7 @@ func (p *planner) compareMembership(u *user) {
 			for a := range acls.OfPrincipal(kafka.User(name)) {
 				p.budget--
 				if auth.BelongsTo(old, a) {
-					kept.Names.add(aclText(a))
+					kept.Names.add(a.Words())
 				}
 			}
 		}

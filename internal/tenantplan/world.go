@@ -45,7 +45,7 @@ func (t resourceType) format(r rights) string {
 		case op == opTrim:
 			words = append(words, "trim")
 		default:
-			words = append(words, word(op))
+			words = append(words, kafka.Word(op))
 		}
 	}
 	if len(words) == len(t.operations) {

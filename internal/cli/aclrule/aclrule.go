@@ -4,11 +4,11 @@ package aclrule
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/internal/kafka"
 )
 
 // Resource is the resource pattern of an ACL.
@@ -27,15 +27,7 @@ type ACL struct {
 	Resource
 }
 
-// Word returns the name of a Kafka constant as flags and tables spell it, such as describe-configs.
-func Word(constant fmt.Stringer) string {
-	return strings.ReplaceAll(strings.ToLower(constant.String()), "_", "-")
-}
-
-func (a ACL) String() string {
-	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)",
-		Word(a.Permission), a.Principal, a.Host, Word(a.Operation), Word(a.Type), a.Name, Word(a.Pattern))
-}
+func (a ACL) String() string { return a.ForBroker().Words() }
 
 // Sorted sorts acls in place for display, and returns them without duplicates.
 func Sorted(acls []ACL) []ACL {
@@ -51,11 +43,11 @@ func Sorted(acls []ACL) []ACL {
 func Rows(acls []ACL) [][]string {
 	rows := [][]string{{"PRINCIPAL", "HOST", "PERMISSION", "RESOURCE", "NAME", "PATTERN", "OPERATIONS"}}
 	for _, a := range acls {
-		row := []string{a.Principal, a.Host, Word(a.Permission), Word(a.Type), a.Name, Word(a.Pattern)}
+		row := []string{a.Principal, a.Host, kafka.Word(a.Permission), kafka.Word(a.Type), a.Name, kafka.Word(a.Pattern)}
 		if last := rows[len(rows)-1]; slices.Equal(last[:len(row)], row) {
-			last[len(row)] += "," + Word(a.Operation)
+			last[len(row)] += "," + kafka.Word(a.Operation)
 		} else {
-			rows = append(rows, append(row, Word(a.Operation)))
+			rows = append(rows, append(row, kafka.Word(a.Operation)))
 		}
 	}
 	return rows

@@ -55,7 +55,7 @@ func checkResource(r Resource) error {
 	case r.isWildcard():
 	case strings.HasSuffix(r.Name, "*"):
 		return exit.Usagef("%s %q: * is a wildcard only on its own and without --prefix "+
-			"(for names with a common start, give that start and --prefix)", Word(r.Type), r.Name)
+			"(for names with a common start, give that start and --prefix)", kafka.Word(r.Type), r.Name)
 	case isTopic && strings.Contains(r.Name, ","):
 		return exit.Usagef("topic %q contains a comma (repeat --topic for each topic)", r.Name)
 	case isTopic && !isLiteral && (r.Name == "." || r.Name == ".."): // no name, but the start of one
@@ -81,7 +81,7 @@ func (s Selection) Doubts() (doubts []string) {
 		add("user", user, userDoubt(user))
 	}
 	for _, r := range s.resources {
-		add(Word(r.Type), r.Name, nameDoubt(r.Name))
+		add(kafka.Word(r.Type), r.Name, nameDoubt(r.Name))
 	}
 	for _, host := range s.hosts {
 		hosts := kafka.HostRange(host)

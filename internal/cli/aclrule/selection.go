@@ -209,12 +209,12 @@ func validate(r Resource, operations []Operation) error {
 	}
 	if len(operations) == 0 {
 		return exit.Usagef("no operation for %s %s (use --operation; --producer covers topics and transactional IDs, "+
-			"and --consumer topics and groups)", Word(r.Type), r.Name)
+			"and --consumer topics and groups)", kafka.Word(r.Type), r.Name)
 	}
 	valid := strings.Fields(validOperations[r.Type])
 	for _, op := range operations {
-		if !slices.Contains(valid, Word(op)) {
-			return exit.Usagef("--operation: %s does not apply to a %s (use %s)", Word(op), Word(r.Type), strings.Join(valid, ", "))
+		if !slices.Contains(valid, kafka.Word(op)) {
+			return exit.Usagef("--operation: %s does not apply to a %s (use %s)", kafka.Word(op), kafka.Word(r.Type), strings.Join(valid, ", "))
 		}
 	}
 	return nil
