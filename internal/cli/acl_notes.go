@@ -40,10 +40,10 @@ func (l *aclCommand) checkNew(ctx context.Context, cluster *client.Cluster, sele
 	return nil
 }
 
-// noteSuperUsers returns the super users, as far as the broker names them.
-func (l *aclCommand) noteSuperUsers(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) []string {
+// noteSuperUsers notes the selected super users, as far as the broker names them.
+func (l *aclCommand) noteSuperUsers(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) {
 	if len(selection.Users()) == 0 || !cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs) {
-		return nil
+		return
 	}
 	superUsers := tenantadmin.VisibleSuperUsers(ctx, cluster)
 	for _, user := range selection.Users() {
@@ -51,7 +51,6 @@ func (l *aclCommand) noteSuperUsers(ctx context.Context, cluster *client.Cluster
 			l.note("note: %s is a super user, to whom no ACL applies", user)
 		}
 	}
-	return superUsers
 }
 
 // aclTenantNotes says how stored tenants change the meaning of ACLs.
@@ -63,7 +62,8 @@ type aclTenantNotes struct {
 
 // noteTenants notes the selected super users, and loads the tenants for further notes.
 func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, selection aclrule.Selection) aclTenantNotes {
-	n := aclTenantNotes{app: l.app, tenants: stored.NewSet(l.noteSuperUsers(ctx, cluster, selection))}
+	l.noteSuperUsers(ctx, cluster, selection)
+	n := aclTenantNotes{app: l.app}
 	if len(selection.Users()) == 0 && !selection.HasAllUsers() {
 		return n
 	}
@@ -71,12 +71,10 @@ func (l *aclCommand) noteTenants(ctx context.Context, cluster *client.Cluster, s
 	if !isOperator && cluster.Allows(ctx, kmsg.ACLOperationDescribe) {
 		return n // the broker would log a denial
 	}
-	tenants, _ := tenantadmin.Load(ctx, cluster) // the commands also work without them
-	for name, t := range tenants {
-		n.tenants = n.tenants.With(name, t)
-		if !isOperator && len(tenants) == 1 {
-			n.own = t
-		}
+	login, _ := tenantadmin.LoadLogin(ctx, cluster) // the commands also work without them
+	n.tenants = login.Tenants
+	if !login.IsOperator {
+		n.own = login.Own()
 	}
 	return n
 }

@@ -22,8 +22,8 @@ func (g *groupCommand) noteCauses(ctx context.Context, cluster *client.Cluster, 
 	ctx, cancel := context.WithTimeout(ctx, causesTimeout)
 	defer cancel()
 	ownTenant := sync.OnceValue(func() string {
-		tenants, _ := tenantadmin.Load(ctx, cluster)
-		if own := tenants.Own(cluster.User()); own != nil {
+		login, _ := tenantadmin.LoadLogin(ctx, cluster)
+		if own := login.Default(); own != nil {
 			return own.Name
 		}
 		return ""

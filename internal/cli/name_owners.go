@@ -18,15 +18,8 @@ func nameOwners(ctx context.Context, cluster *client.Cluster) *stored.Set {
 	if !cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs) {
 		return nil
 	}
-	tenants, _ := tenantadmin.Load(ctx, cluster) // the commands also work without them
-	return tenantSet(tenants)
-}
-
-func tenantSet(tenants tenantadmin.Tenants) (owners *stored.Set) {
-	for name, t := range tenants {
-		owners = owners.With(name, t)
-	}
-	return owners
+	login, _ := tenantadmin.LoadLogin(ctx, cluster) // the commands also work without them
+	return login.Tenants
 }
 
 // withTenantColumn appends a column to a table with a header, unless no row has a tenant.

@@ -30,7 +30,7 @@ func newTenantDescribe(a *app) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
 				a.warnAboutTenantFile(c.Context(), cluster, args...)
-				t, err := selectTenant(tenants, args, cluster.User())
+				t, err := selectTenant(c.Context(), cluster, tenants, args)
 				if err != nil {
 					return err
 				}
@@ -42,12 +42,16 @@ func newTenantDescribe(a *app) *cobra.Command {
 	return c
 }
 
-// selectTenant returns the named tenant, or else that of user.
-func selectTenant(tenants tenantadmin.Tenants, args []string, user string) (*stored.Tenant, error) {
+// selectTenant returns the named tenant, or else that of the login.
+func selectTenant(ctx context.Context, cluster *client.Cluster, tenants tenantadmin.Tenants, args []string) (*stored.Tenant, error) {
 	if len(args) > 0 {
 		return tenants.Get(args[0])
 	}
-	if t := tenants.Own(user); t != nil {
+	login, err := tenants.Login(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	if t := login.Default(); t != nil {
 		return t, nil
 	}
 	return nil, exit.Usagef("missing NAME: this login has no tenant of its own (see kaasd tenant list)")

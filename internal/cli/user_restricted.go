@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"kaasd/internal/cli/client"
@@ -13,13 +12,13 @@ import (
 
 // restrictMember adds a user to the key restricted of its tenant, unless that covers it already.
 func restrictMember(ctx context.Context, cluster *client.Cluster, user string) error {
-	tenants, err := tenantadmin.Load(ctx, cluster)
+	login, err := tenantadmin.LoadLogin(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	t := tenantSet(tenants).OfUser(user)
+	t := login.Tenants.OfUser(user)
 	switch {
-	case t == nil || slices.Contains(tenantadmin.VisibleSuperUsers(ctx, cluster), user):
+	case t == nil:
 		return exit.Usagef("--restricted: %q would not be a member of a tenant (see kaasd tenant list)", user)
 	case t.IsAdmin(user):
 		return exit.Usagef("--restricted: %q is an admin of tenant %s, and an admin cannot be restricted", user, t.Name)

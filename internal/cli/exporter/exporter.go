@@ -128,11 +128,11 @@ func (e *Exporter) pollStatus(ctx context.Context) error {
 	next := &statusResult{tenant: last.tenant}
 	err := e.statusSource.poll(ctx, func(ctx context.Context, c *client.Cluster) (err error) {
 		if !last.complete { // the user may have moved to another tenant
-			tenants, err := tenantadmin.Load(ctx, c)
+			login, err := tenantadmin.LoadLogin(ctx, c)
 			if err != nil {
 				return err
 			}
-			own := tenants.Own(c.User())
+			own := login.Default()
 			if own == nil {
 				return exit.Usagef("this login is not a member of a tenant (use a member's login; operators scrape the broker's /metrics)")
 			}

@@ -72,18 +72,6 @@ func (all Tenants) Get(name string) (*stored.Tenant, error) {
 	return nil, exit.Errorf(exit.Rejected, "there is no tenant %q that this user may describe%s", name, hint)
 }
 
-// TenantOf returns the tenant that a user is a member of, or nil if there is none that the
-// caller may describe.
-func TenantOf(ctx context.Context, c *client.Cluster, user string) *stored.Tenant {
-	tenants, _ := Load(ctx, c)
-	for _, t := range tenants {
-		if t.HasUser(user) && !slices.Contains(VisibleSuperUsers(ctx, c), user) {
-			return t
-		}
-	}
-	return nil
-}
-
 // Change replaces Old with New. Old is nil for a new tenant, and New for a deleted one.
 type Change struct{ Old, New *stored.Tenant }
 

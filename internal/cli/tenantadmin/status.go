@@ -37,19 +37,6 @@ type Status struct {
 	Warnings []error `json:"-"` // why brokers are missing
 }
 
-// Own returns the tenant of user, or nil. Without a known user it relies on the broker, which
-// shows a member no other tenant.
-func (all Tenants) Own(user string) *stored.Tenant {
-	for _, t := range all {
-		isOnly := user == "" && len(all) == 1
-		isMember := user != "" && t.HasUser(user)
-		if isOnly || isMember {
-			return t
-		}
-	}
-	return nil
-}
-
 // BrokerStatus is one broker's report. With an error, only Broker is valid.
 type BrokerStatus struct {
 	stored.Status

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/client"
-	"kaasd/internal/cli/compare"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
@@ -40,14 +39,9 @@ func (l Live) Tenants(ctx context.Context) []*stored.Tenant {
 	return tenants.Sorted()
 }
 
-// namespace returns the tenant in whose namespace the login is, or nil. Only there does the
-// broker reject a name with the tenant's prefix.
+// namespace returns the tenant in whose namespace the login is, or nil.
 func (l Live) namespace(ctx context.Context) *stored.Tenant {
-	t := compare.OnlyNamespace(ctx, l.Cluster)
-	if t != nil && l.Cluster.CheckGroupName(ctx, t.Prefix+"group") != nil {
-		return t
-	}
-	return nil
+	return tenantadmin.NamespaceOf(ctx, l.Cluster)
 }
 
 // Describe implements Source.
