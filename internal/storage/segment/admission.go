@@ -82,6 +82,7 @@ func (s *Store) AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{
 			return nil, nil
 		}
 	}
+	s.noteContention()
 	r := &heldRequest{account: a, size: int64(size), turn: make(chan struct{})}
 	r.place = a.waiting.PushBack(r)
 	b.advance(a) // the limits may have changed since its last append

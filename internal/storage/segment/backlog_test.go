@@ -176,8 +176,10 @@ func TestReplayTakesTurns(t *testing.T) {
 			d.clients.Go(func() { read(replay, false) })
 		}
 		d.clients.Go(func() { read(tail, true) })
-		busy, durable := d.busy("busy", 8, 120e6), d.quiet("durable", storage.FlushAlways)
 		time.Sleep(time.Second)
+		d.neverWaited(replay) // nobody writes yet
+		busy, durable := d.busy("busy", 8, 120e6), d.quiet("durable", storage.FlushAlways)
+		time.Sleep(4 * time.Second)
 		d.watch(10*time.Second, replay, busy, durable)
 		d.between("the replay's part", float64(replay.bytes.Load())/600e6, 0.4, 0.6)
 		d.atMost("the writer's oldest record", busy.age, 3*time.Second)

@@ -3,12 +3,25 @@ package segment
 import (
 	"context"
 	"slices"
+	"time"
 
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
 	"kaasd/internal/turns"
 )
+
+// contentionTime is how long fetches take turns after a write has waited for the disk. At other times
+// they keep sendfile and the kernel's readahead, which are faster.
+const contentionTime = 30 * time.Second
+
+// noteContention is called for a commit of a topic, a producer that is held back, and a slow flush.
+func (s *Store) noteContention() { s.contended.Store(new(time.Now())) }
+
+func (s *Store) isContended() bool {
+	at := s.contended.Load()
+	return at != nil && time.Since(*at) < contentionTime
+}
 
 // readTakesTurns reports whether a range is large and must come from the disk. guess is the answer
 // on a file system that does not tell.

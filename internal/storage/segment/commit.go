@@ -83,6 +83,9 @@ func (c *committer) run(l *Log) {
 		c.current, c.next, c.wanted = r, nil, false
 		c.mu.Unlock()
 
+		if !l.tp.IsInternal() {
+			l.store.noteContention()
+		}
 		r.err = l.store.queues.sync(l, c.amongMany.Swap(false))
 		c.mu.Lock()
 		c.current = nil

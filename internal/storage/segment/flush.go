@@ -68,6 +68,9 @@ func (f *flusher) flushUntilOnTime(ctx context.Context, turn int) {
 	for late := true; late && ctx.Err() == nil; {
 		start := time.Now()
 		f.flush(turn)
+		if time.Since(start) > minSlack {
+			f.store.noteContention()
+		}
 		late = time.Since(start) >= f.store.o.FlushInterval
 	}
 }

@@ -63,7 +63,7 @@ func (r *records) Headers() iter.Seq2[record.Batch, error] {
 
 func (r *records) WriteTo(w io.Writer) (int64, error) {
 	part := storage.FileRange{File: r.file, Name: r.seg.logPath, Pos: r.pos, Size: r.size, Buffers: r.store.buffers}
-	if r.reader != nil && r.store.readTakesTurns(r.file, r.pos, r.size, r.cold) {
+	if r.reader != nil && r.store.isContended() && r.store.readTakesTurns(r.file, r.pos, r.size, r.cold) {
 		part.File = &uncachedFile{coldFile: (*coldFile)(r), loaded: r.pos}
 	} else if r.cold {
 		part.File = (*coldFile)(r)

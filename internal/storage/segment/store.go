@@ -63,6 +63,7 @@ type Store struct {
 	rolled    chan *Log           // logs waiting for retainAfterRoll
 
 	lastRetention atomic.Pointer[time.Time] // start of the last periodic pass, or nil
+	contended     atomic.Pointer[time.Time] // see noteContention
 
 	appended atomic.Int64  // bytes; see countAppend
 	serials  atomic.Uint32 // the last Log.serial
