@@ -188,6 +188,17 @@ func TestReplayTakesTurns(t *testing.T) {
 	})
 }
 
+func TestOnlySlowCommitsMakeFetchesTakeTurns(t *testing.T) {
+	for latency, want := range map[time.Duration]bool{2 * time.Millisecond: false, 20 * time.Millisecond: true} {
+		onSlowDisk(t, 1e9, latency, func(d *slowStore) {
+			d.watch(time.Second, d.quiet("durable", storage.FlushAlways))
+			if got := d.isContended(); got != want {
+				d.t.Errorf("latency %v: got turns=%t, want %t", latency, got, want)
+			}
+		})
+	}
+}
+
 func TestCleanerTakesTurns(t *testing.T) {
 	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
 		file := &slowFile{disk: d.slow}

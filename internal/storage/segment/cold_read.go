@@ -15,7 +15,10 @@ import (
 // they keep sendfile and the kernel's readahead, which are faster.
 const contentionTime = 30 * time.Second
 
-// noteContention is called for a commit of a topic, a producer that is held back, and a slow flush.
+// slowCommit is about what a commit takes beside fetches in turns. A faster one has nothing to gain.
+const slowCommit = 30 * time.Millisecond
+
+// noteContention is called for a slow commit of a topic, a producer that is held back, and a slow flush.
 func (s *Store) noteContention() { s.contended.Store(new(time.Now())) }
 
 func (s *Store) isContended() bool {

@@ -83,10 +83,11 @@ func (c *committer) run(l *Log) {
 		c.current, c.next, c.wanted = r, nil, false
 		c.mu.Unlock()
 
-		if !l.tp.IsInternal() {
+		start := time.Now()
+		r.err = l.store.queues.sync(l, c.amongMany.Swap(false))
+		if !l.tp.IsInternal() && time.Since(start) > slowCommit {
 			l.store.noteContention()
 		}
-		r.err = l.store.queues.sync(l, c.amongMany.Swap(false))
 		c.mu.Lock()
 		c.current = nil
 		c.mu.Unlock()
