@@ -7,16 +7,14 @@
 #   qemu/         the arm64 emulator of qemu-user-static
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cache=${KAASD_CACHE:-$root/.cache}
+# shellcheck source=tools/download.sh
+. "$root/scripts/tools/download.sh"
 
-# provide NAME COMMAND...: unless NAME exists, runs COMMAND in an empty directory that then gets that name.
-provide() {
-  local dir=$cache/$1
-  [ ! -d "$dir" ] || return 0
-  rm -rf --one-file-system "$dir.part"
-  mkdir -p "$dir.part"
-  (cd "$dir.part" && "${@:2}")
-  mv "$dir.part" "$dir"
+# provide NAME COMMAND...: downloads NAME by running COMMAND in an empty directory.
+provide() { download "$1" run_inside "${@:2}"; }
+run_inside() {
+  mkdir "$1"
+  (cd "$1" && "${@:2}")
 }
 
 unpack() {

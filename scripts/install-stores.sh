@@ -12,44 +12,45 @@
 # come from conda-forge. Arguments select some of these directories.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cache=${KAASD_CACHE:-$root/.cache}
+# shellcheck source=tools/download.sh
+. "$root/scripts/tools/download.sh"
 
 # has_version ETCD VERSION: whether that program is a release of a minor version.
 has_version() { [[ $("$1" --version 2>/dev/null) == "etcd Version: $2."* ]]; }
 
+# is_on_path PROGRAM: whether PATH has it outside the cache.
+is_on_path() { command -v "$1" >/dev/null && [[ $(command -v "$1") != "$cache"/* ]]; }
+
+# link_from_path DIRECTORY PROGRAM...
+link_from_path() {
+  local program
+  [ ! -L "$cache/$1" ] || rm "$cache/$1" # other clones use the download
+  mkdir -p "$cache/$1/bin"
+  for program in "${@:2}"; do ln -sf "$(command -v "$program")" "$cache/$1/bin"; done
+}
+
+# build_etcd DIRECTORY MODFILE SOURCE...
+build_etcd() {
+  echo "building etcd" >&2
+  CGO_ENABLED=0 go build -C "$root/scripts/etcd" -modfile "$2" -buildvcs=false -trimpath -ldflags '-s -w' -o "$1/bin/etcd" .
+  ln -s etcd "$1/bin/etcdutl"
+}
+
 # install_etcd DIRECTORY VERSION MODFILE
 install_etcd() {
-  local bin=$cache/$1/bin
-  if has_version "$bin/etcd" "$2" && [ -x "$bin/etcdutl" ]; then
-    return
+  if is_on_path etcdutl && has_version etcd "$2"; then
+    link_from_path "$1" etcd etcdutl
+  else
+    download "$1" build_etcd "$root/scripts/etcd/$3" "$root"/scripts/etcd/*.go
   fi
-  mkdir -p "$bin"
-  if has_version etcd "$2" && command -v etcdutl >/dev/null; then
-    ln -sf "$(command -v etcd)" "$(command -v etcdutl)" "$bin"
-    return
-  fi
-  echo "building etcd $2" >&2
-  CGO_ENABLED=0 go build -C "$root/scripts/etcd" -modfile "$3" -buildvcs=false -trimpath -ldflags '-s -w' -o "$bin/etcd.new" .
-  mv "$bin/etcd.new" "$bin/etcd"
-  ln -sf etcd "$bin/etcdutl"
 }
 
 # install_package DIRECTORY PROGRAM PACKAGE
 install_package() {
-  local dir=$cache/$1
-  if [ -x "$dir/bin/$2" ]; then
-    return
-  fi
-  rm -rf "$dir"
-  if command -v "$2" >/dev/null; then
-    mkdir -p "$dir/bin"
-    ln -s "$(command -v "$2")" "$dir/bin"
-  elif command -v micromamba >/dev/null; then
-    echo "installing $3" >&2
-    micromamba create -q -y -p "$dir" --override-channels -c conda-forge "$3" >/dev/null
+  if is_on_path "$2"; then
+    link_from_path "$1" "$2"
   else
-    echo "put $2 on PATH, or install micromamba, which fetches it from conda-forge" >&2
-    exit 1
+    download "$1" conda_packages "$3"
   fi
 }
 

@@ -4,8 +4,7 @@
 # nothing twice.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cache=${KAASD_CACHE:-$root/.cache}
-mkdir -p "$cache"
+. "$root/scripts/tools/download.sh"
 
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
 packages=()
@@ -45,66 +44,28 @@ if [ ${#packages[@]} -gt 0 ]; then
 fi
 [ "${1:-}" != system ] || exit 0 # "install.sh system" installs only the Debian packages
 
-# jars FOLDER POM VERSION: that version and what it needs.
-jars() {
-  [ -d "$cache/$1" ] && return
-  rm -rf "$cache/$1.part"
-  mvn -q -B -Dstyle.color=never -f "$root/scripts/$2" "-Dkafka.version=$3" dependency:copy-dependencies \
-    -DincludeScope=runtime -DoutputDirectory="$cache/$1.part" >/dev/null
-  mv "$cache/$1.part" "$cache/$1"
-}
-for version in 4.0.0 4.4.0; do jars "kafka-$version" tools/pom.xml $version; done
-for version in 3.6.2 3.9.2 4.0.0 4.4.0; do jars "kafka-clients-$version" clients/java/pom.xml $version; done
-jars kafka-streams-4.4.0 ../test/e2e/apps/testdata/streams/pom.xml 4.4.0
-jars kafka-connect-4.0.0 ../test/e2e/apps/testdata/connect/pom.xml 4.0.0
+jars() { download "$1-$2" maven_jars "$root/$3/pom.xml" "-Dkafka.version=$2"; }
+for version in 4.0.0 4.4.0; do jars kafka $version scripts/tools; done
+for version in 3.6.2 3.9.2 4.0.0 4.4.0; do jars kafka-clients $version scripts/clients/java; done
+jars kafka-streams 4.4.0 test/e2e/apps/testdata/streams
+jars kafka-connect 4.0.0 test/e2e/apps/testdata/connect
 
-# once FOLDER LIST COMMAND...: COMMAND, unless FOLDER is there as LIST wants it.
-once() {
-  cmp -s "$2" "$cache/$1/complete" && return
-  "${@:3}"
-  cp "$2" "$cache/$1/complete"
-}
-python_clients() {
-  local python=$cache/venv/bin/python pip
-  pip=("$python" -m pip install -q --disable-pip-version-check)
-  [ -x "$python" ] || python3 -m venv "$cache/venv"
-  "${pip[@]}" -r "$1"
-  [ -d "$cache/kafka-python-2" ] || "${pip[@]}" --target "$cache/kafka-python-2" 'kafka-python==2.0.2'
-  # The last with a wheel for Python 3.11 and none for 3.12: later ones build it.
-  [ -d "$cache/librdkafka-2.0" ] || "${pip[@]}" --target "$cache/librdkafka-2.0" 'confluent-kafka==2.0.2'
-}
-node_clients() {
-  local prefix
-  prefix=$(dirname "$(dirname "$(readlink -f "$(command -v node)")")")
-  mkdir -p "$cache/node"
-  cp "$1" "$cache/node/package.json"
-  npm_config_nodedir=$prefix npm install --prefix "$cache/node" --no-audit --no-fund --no-package-lock --loglevel error >/dev/null
-}
-browser_driver() {
-  install -D -m 644 "$1" "$cache/browser/package.json"
-  npm install --prefix "$cache/browser" --no-audit --no-fund --no-package-lock --loglevel error >/dev/null
-}
-once browser "$root/test/e2e/monitoring/browser/package.json" browser_driver "$root/test/e2e/monitoring/browser/package.json"
-once venv "$root/scripts/clients/python/requirements.txt" python_clients "$root/scripts/clients/python/requirements.txt"
-once node "$root/scripts/clients/node/package.json" node_clients "$root/scripts/clients/node/package.json"
-kubernetes_tools() {
-  command -v micromamba >/dev/null || { echo "install micromamba: it fetches helm, kube-apiserver and etcd from conda-forge" >&2; return 1; }
-  rm -rf "$cache/kubernetes"
-  micromamba create -q -y -p "$cache/kubernetes" -c conda-forge --file "$1" >/dev/null
-}
-once kubernetes "$root/scripts/tools/kubernetes.txt" kubernetes_tools "$root/scripts/tools/kubernetes.txt"
-compose() {
-  rm -rf "$cache/compose"
-  micromamba create -q -y -p "$cache/compose" -c conda-forge --file "$1" >/dev/null
-}
-once compose "$root/scripts/tools/compose.txt" compose "$root/scripts/tools/compose.txt"
-oidc_provider() {
-  python3 -m venv "$cache/oidc"
-  "$cache/oidc/bin/python" -m pip install -q --disable-pip-version-check -r "$1"
-}
-once oidc "$root/scripts/tools/oidc.txt" oidc_provider "$root/scripts/tools/oidc.txt"
-lag_monitor() { "$cache/venv/bin/python" -m pip install -q --disable-pip-version-check --upgrade --target "$cache/lag-monitor" -r "$1"; }
-[ -z "${SOAK:-}" ] || once lag-monitor "$root/scripts/tools/lag-monitor.txt" lag_monitor "$root/scripts/tools/lag-monitor.txt"
+python_version=$(python3 --version)
+# python_packages DIRECTORY PYTHON_VERSION ARGS...
+python_packages() { "$cache/venv/bin/python" -m pip install -q --disable-pip-version-check --target "$1" "${@:3}"; }
+download venv python_environment "$root/scripts/clients/python/requirements.txt" "$python_version"
+download kafka-python-2 python_packages "$python_version" 'kafka-python==2.0.2'
+# The last with a wheel for Python 3.11 and none for 3.12: later ones build it.
+download librdkafka-2.0 python_packages "$python_version" 'confluent-kafka==2.0.2'
+download oidc python_environment "$root/scripts/tools/oidc.txt" "$python_version"
+[ -z "${SOAK:-}" ] || download lag-monitor python_packages "$python_version" -r "$root/scripts/tools/lag-monitor.txt"
+download browser node_modules "$root/test/e2e/monitoring/browser/package.json" "$(node --version)"
+download node node_modules "$root/scripts/clients/node/package.json" "$(node --version)"
+download kubernetes conda_packages --file "$root/scripts/tools/kubernetes.txt"
+download compose conda_packages --file "$root/scripts/tools/compose.txt"
+# The tests build earlier releases into this directory, by commit.
+empty_directory() { mkdir "$1"; }
+download releases empty_directory
 "$root/scripts/install-stores.sh"
 if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the tests in a sandbox
   "$root/scripts/install-soak.sh"

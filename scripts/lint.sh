@@ -4,10 +4,12 @@
 # the cache, and installs nothing on the system.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-cache=${KAASD_CACHE:-$PWD/.cache}
+root=$PWD
+# shellcheck source=tools/download.sh
+. "$root/scripts/tools/download.sh"
 tools=$cache/lint
 # The Java test programs compile against these.
-jars=$tools/kafka-streams-4.4.0 flink_jars=$tools/flink-2.2.0
+jars=$cache/lint-streams flink_jars=$cache/lint-flink
 # The compiler and the Go linters trade memory for time.
 export GOGC=400 GOMEMLIMIT=3GiB
 
@@ -19,22 +21,19 @@ check() {
   [ ${#files[@]} -eq 0 ] || "${@:2}" "${files[@]}"
 }
 
-# fetch_jars POM DIRECTORY
-fetch_jars() {
-  [ ! -d "$2" ] || return 0
-  # Maven gets its own repository, because scripts/install.sh may be writing to the default one.
-  mvn -q -B -f "$1" -Dmaven.repo.local="$tools/maven" dependency:copy-dependencies \
-    -DincludeScope=runtime -DoutputDirectory="$2.part" >/dev/null
-  mv "$2.part" "$2"
+# javascript_linters DIRECTORY PACKAGE_JSON CONFIG: the configuration imports the packages beside it.
+javascript_linters() {
+  node_modules "$1" "$2"
+  cp "$3" "$1"
 }
 
 fetch_linters() {
-  fetch_jars test/e2e/apps/testdata/streams/pom.xml "$jars"
-  fetch_jars test/e2e/apps/testdata/flink/pom.xml "$flink_jars"
-  [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
-  "$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
-  cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"
-  npm install --prefix "$tools" --no-audit --no-fund --loglevel error >/dev/null
+  # Maven gets its own repository, because scripts/install.sh may be writing to the default one.
+  for name in streams flink; do
+    download "lint-$name" maven_jars "$root/test/e2e/apps/testdata/$name/pom.xml" "-Dmaven.repo.local=$downloads/lint-maven"
+  done
+  download lint-python python_environment "$root/scripts/lint/requirements.txt" "$(python3 --version)"
+  download lint-node javascript_linters "$root"/scripts/lint/{package.json,eslint.config.mjs}
 }
 
 for program in python3 npm javac mvn; do
@@ -55,12 +54,12 @@ go build -tags nocluster -o /dev/null ./cmd/kaasd
 go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 
 wait $fetching
-PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
+PATH=$cache/lint-python/bin:$cache/lint-node/node_modules/.bin:$PATH
 
 check '*.sh' shellcheck -x -P SCRIPTDIR
 check '.github/workflows' go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 check '*.py' ruff check --quiet --no-cache
 check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"
 check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$jars/*:$flink_jars/*"
-check '*.js *.mjs' eslint --config "$tools/eslint.config.mjs"
+check '*.js *.mjs' eslint --config "$cache/lint-node/eslint.config.mjs"
 check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2023 --module es2022 --moduleResolution bundler

@@ -85,7 +85,8 @@ func loadCompatBaseImage(t *testing.T) {
 	javaHome := strings.TrimSuffix(java, "/bin/java")
 	javaSettings, err := filepath.Glob("/etc/java-*")
 	harness.Must(t, err)
-	jars := harness.Cache("kafka-" + harness.KafkaVersion)
+	jars, err := filepath.EvalSymlinks(harness.Cache("kafka-" + harness.KafkaVersion))
+	harness.Must(t, err)
 	debian.files = append(append(debian.files, javaSettings...), javaHome, jars)
 	link(t, java, debian.root+"/usr/local/bin/java")
 	harness.Must(t, os.MkdirAll(debian.root+filepath.Dir(javaHome), 0o755)) // Docker would let only root in
