@@ -59,9 +59,6 @@ func (c *cluster) testClientFiles(t *testing.T) {
 
 // renewClientFiles runs the guide's commands for alice.
 func (r *release) renewClientFiles(t *testing.T, ca []byte) {
-	if _, err := exec.LookPath("kubectl"); err != nil {
-		t.Skip(err)
-	}
 	password := r.secret("alice").Data["password"]
 	_, script, _ := strings.Cut(string(readFile(t, "../../../docs/kubernetes.md")), "### Renew client files\n")
 	_, script, _ = strings.Cut(script, "```sh\n")
@@ -70,7 +67,8 @@ func (r *release) renewClientFiles(t *testing.T, ca []byte) {
 		"kaasd-tls", "tls", ".kafka.svc", ".files.svc", "kubectl", "kubectl -n files", "kaasd ", `"$0" `).Replace(script)
 	cmd := exec.Command("bash", "-eo", "pipefail", "-c", script, r.binaries["kaasd"])
 	cmd.Dir = t.TempDir()
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + cmd.Dir, "KUBECONFIG=" + r.kubeconfig(t, r.token)}
+	path := harness.Cache("kubernetes", "bin") + ":" + os.Getenv("PATH")
+	cmd.Env = []string{"PATH=" + path, "HOME=" + cmd.Dir, "KUBECONFIG=" + r.kubeconfig(t, r.token)}
 	harness.Run(t, cmd)
 
 	must(t, r.sync.WaitUntil(func() bool {
