@@ -1,26 +1,10 @@
 #!/bin/bash
 # Runs the Go tests with the race detector. SLOW=1 runs the slow packages and tests instead of the others.
+# A test opts out by calling soak.NeverRaced or soak.RacedInSoak.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
 go=${GO:-go}
-
-# Long simulations, which are slow with the race detector. "make test" runs them.
-simulations='CrashAtEveryCall|OnSlowStore|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate|SimulatedHistories|AfterFailureOfEachCall'
-simulations+='|ProgressUnderALimit|PlanMatchesWhatRequestsShow|DiskFailsLikeLinux'
-# Tests that send one huge input to a limit. "make test" runs them too.
-volume='(ACLs|Scrams|RequestItems)AreBounded|LargeRequestsAreDecoded|DefaultBudgetFits'
-# Comparisons with what earlier releases recorded. They repeat the paths of other tests.
-releases='^TestReleased'
-# These repeat thousands of times what other tests do once. Only "make soak" runs them with the detector.
-repetitive='^Test(AlterAtRequestSizeLimit|AlterValueCountLimit|CompressionBombs|Kill$|QuotasSurviveKill|KafkaModelScenarios'
-repetitive+='|LeakedCoordinatorState|StateAboveItsBudget|ListOffsetsStreams|ImportOfReleased|Fairness$|PlanOfTheMost'
-repetitive+='|PlanThatRunsOut|IdleConnectionsUseLittle|ReconnectBurst|BadBlockKeeps|CrashDuringStartup|LiveStateIsSnap'
-repetitive+='|LogStaysSmall|OddBrokerDeletesNothingWhile|AbsentBrokersAre|CheckpointAge|ProgressUnderAClusterBudget'
-repetitive+='|ClusterBudgetIsDivided|RateHoldsForNewAndOld|TenantReachesOnly|NamespaceIsLikeAPrivate'
-repetitive+='|SlowCheckpointsPace|CrashAtEachStep|BusyNetworkIsEvicted|AbortsBoundActiveSegment|FlinkSinkRecoversAtAFull'
-repetitive+='|MemberReadsWhatIsGranted|FetchRate$|ProduceRate$|ManyLightProducers|CompressedFlood|TooLargeFile|LookupsByTimeAreLimited'
-repetitive+='|SessionAgreesWithFull|ClusterBudgetHoldsWithLarge|ClientIDsUnderADefaultAreBounded|RecordedExchanges)'
 
 # The tests of these packages run on one goroutine, so they cannot race.
 sequential='^kaasd/(scripts/.*|internal(/(bytesize|cli/(clientquota|exit|output|quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
@@ -34,7 +18,7 @@ slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$
 
 # The race detector crashes if two threads fire timers of one synctest bubble at once
 # (golang/go#78156), so every package that uses synctest runs on one thread. It still finds their
-# races, and test/integration runs the same code on several threads. Its only bubble is in $releases.
+# races, and test/integration runs the same code on several threads. Its only bubble is never raced.
 one_thread=$("$go" list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
   awk '/testing\/synctest/ && $1 != "kaasd/test/integration" { print $1 }')
 
@@ -53,8 +37,9 @@ packages=$("$go" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{e
 done)
 quick=$(grep -Ev "$slow" <<<"$packages")
 if [ "${SLOW:-}" = 1 ]; then
-  race "$(grep -E "$slow" <<<"$packages")" -skip "$simulations|$volume|$releases"
-  race "$quick" -run "$repetitive"
+  race "$(grep -E "$slow" <<<"$packages")"
+  repetitive=$(git grep -h -p -F 'soak.RacedInSoak(' -- '*_test.go' | sed -nE 's/^func (Test\w+).*/\1/p' | paste -sd'|')
+  race "$quick" -run "^($repetitive)\$"
 else
-  race "$quick" -skip "$simulations|$volume|$releases|$repetitive"
+  race "$quick"
 fi

@@ -13,6 +13,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // runMain makes the test binary act as kaasd-sync.
@@ -27,7 +28,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestReleasedInterfaces(t *testing.T) { released.Check(t, "kaasd-sync", "0.2.0", probe) }
+func TestReleasedInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
+	released.Check(t, "kaasd-sync", "0.2.0", probe)
+}
 
 func probe(t *testing.T, in *released.Interface) {
 	binary, err := os.Executable()

@@ -13,6 +13,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // scramJSON returns a scram object with keys of n bytes.
@@ -335,6 +336,7 @@ func TestCheckReportsAllFindings(t *testing.T) {
 }
 
 func TestTooLargeFile(t *testing.T) {
+	soak.RacedInSoak(t)
 	data := bytes.Repeat([]byte{' '}, MaxSize+1)
 	copy(data, `{"users":[]}`)
 	if _, _, err := Parse(data); err == nil || err.Error() != "line 1: more than 67108864 bytes" {

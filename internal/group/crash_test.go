@@ -156,6 +156,7 @@ func matchesPerPartition(got string, states []string) bool {
 // TestCrashAtEveryCall interrupts the workload at every file system call, including
 // partial writes, and checks recovery from a kill and from power failures.
 func TestCrashAtEveryCall(t *testing.T) {
+	soak.NeverRaced(t)
 	for name, flush := range map[string]storage.Flush{"always": storage.FlushAlways, "interval": storage.FlushInterval} {
 		t.Run(name, func(t *testing.T) {
 			states, cuts := []string{""}, uint64(3)

@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // Members and offsets survive a restart, with and without a snapshot.
@@ -67,6 +68,7 @@ func TestRestart(t *testing.T) {
 }
 
 func TestLogStaysSmall(t *testing.T) {
+	soak.RacedInSoak(t)
 	synctest.Test(t, func(t *testing.T) {
 		o, cfg := DefaultOptions(), LogConfig(storage.FlushInterval)
 		o.SnapshotSlack, cfg.SegmentBytes = 64<<10, 32<<10
@@ -91,6 +93,7 @@ func TestLogStaysSmall(t *testing.T) {
 }
 
 func TestLiveStateIsSnapshottedRarely(t *testing.T) {
+	soak.RacedInSoak(t)
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 2000
 		c := open(t, func(o *Options) { o.SnapshotSlack = 4 << 10 })

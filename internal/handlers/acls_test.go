@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // withACLs enables ACLs for aclUsers, with admin as the super user.
@@ -175,6 +176,7 @@ func TestBadACLs(t *testing.T) {
 // At the memory budget, creating an existing ACL still succeeds, and a deletion frees
 // capacity.
 func TestACLsAreBounded(t *testing.T) {
+	soak.NeverRaced(t)
 	c := newFixture(t, withACLs).connectAs("admin")
 	long := func(i int) message.CreateAclsCreation {
 		x := strings.Repeat("x", 4000)

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
 	"kaasd/internal/server"
+	"kaasd/test/soak"
 )
 
 // many builds a slice of n elements from their indexes.
@@ -24,6 +25,7 @@ func many[T any](n int, element func(i int) T) []T {
 // The decode budget fits the largest legitimate requests: all possible partitions, or
 // changes to 10,000 resources.
 func TestLargeRequestsAreDecoded(t *testing.T) {
+	soak.NeverRaced(t)
 	const topics, each = partition.MaxPartitions / 10, 10
 	name := func(i int) string { return fmt.Sprintf("a-topic-with-name-%d", i) }
 	numbers := many(each, func(i int) int32 { return int32(i) })

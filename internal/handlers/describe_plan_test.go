@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
 	"kaasd/internal/tenantplan"
+	"kaasd/test/soak"
 )
 
 func planRequest(keys []string) *message.DescribeConfigsRequest {
@@ -102,6 +103,7 @@ func TestPlanRefusesACleanupThatItsCallerCannotFinish(t *testing.T) {
 }
 
 func TestPlanOfTheMostTenantsStillStops(t *testing.T) {
+	soak.RacedInSoak(t)
 	r := newTenantFixture(t)
 	var pairs strings.Builder
 	var acls []message.CreateAclsCreation
@@ -132,6 +134,7 @@ func TestEffectsOfAConfigChangeAreAudited(t *testing.T) {
 }
 
 func TestPlanThatRunsOutOfTimeStillFindsADivertedProducer(t *testing.T) {
+	soak.RacedInSoak(t)
 	r := newTenantFixture(t)
 	r.topic("t", 1)
 	acls := []message.CreateAclsCreation{rule("User:zoe", kafka.OpWrite, kafka.ResourceTopic, "t")}

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
+	"kaasd/test/soak"
 )
 
 // arrayLengths follows a path of nested arrays, such as "Topics.Partitions", and returns
@@ -107,6 +108,7 @@ func TestDuplicateItemsGetOneResult(t *testing.T) {
 // A request with more than maxRequestItems items closes the connection. Describe
 // requests count duplicates once.
 func TestRequestItemsAreBounded(t *testing.T) {
+	soak.NeverRaced(t)
 	numbers := make([]int32, maxRequestItems+1)
 	groups := make([]string, maxRequestItems+1)
 	for i := range numbers {

@@ -15,6 +15,7 @@ import (
 // Identical consumers of one user get shares within 20% of each other, and together
 // reach the quota.
 func TestFairness(t *testing.T) {
+	soak.RacedInSoak(t)
 	const consumers = 20
 	for _, c := range []struct {
 		rate    float64 // bytes per second

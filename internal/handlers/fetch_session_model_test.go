@@ -23,6 +23,7 @@ import (
 // An incremental response is the full response without the unchanged partitions, and arrives at
 // the same time.
 func TestSessionAgreesWithFullFetches(t *testing.T) {
+	soak.RacedInSoak(t)
 	for seed := range soak.Runs(16, 2000) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

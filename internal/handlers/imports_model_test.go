@@ -34,6 +34,7 @@ var (
 // With random imports, rules, revocations and deletions, a member reads exactly what is both granted
 // and imported. Its admin and it change nothing outside, and learn no other name.
 func TestMemberReadsWhatIsGrantedAndImported(t *testing.T) {
+	soak.RacedInSoak(t)
 	covered := map[string]bool{}
 	for seed := range soak.Runs(4, 300) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

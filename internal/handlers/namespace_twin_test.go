@@ -27,6 +27,7 @@ type twinRun struct {
 // A member gets the responses that a private broker gives, although ACLs allow it everything and
 // others use the same names. It learns and changes nothing outside.
 func TestNamespaceIsLikeAPrivateBroker(t *testing.T) {
+	soak.RacedInSoak(t)
 	for seed := range soak.Runs(3, 200) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

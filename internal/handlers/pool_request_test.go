@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
+	"kaasd/test/soak"
 )
 
 // floodPool has the clients with the ID "flood".
@@ -162,6 +163,7 @@ func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
 }
 
 func TestLookupsByTimeAreLimited(t *testing.T) {
+	soak.RacedInSoak(t)
 	const size = 100_000 // one second of each limit
 	budget := policy.Budget{Fetch: size}
 	lookup := func(topic string, ts int64) *message.ListOffsetsRequest {

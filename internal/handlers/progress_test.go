@@ -52,6 +52,7 @@ type requestLimits struct{ quota, pool float64 }
 //     See leastFetched for the exception.
 //   - A limit on request time adds 1 s to each turn and wait. See startRequestFlood for costly requests.
 func TestProgressUnderALimit(t *testing.T) {
+	soak.NeverRaced(t)
 	kinds := []progressLimits{
 		{quota: 1}, {pool: 1}, {total: 1}, {allTopics: 1},
 		{quota: 1, pool: 2, total: 3}, {quota: 1.5, pool: 1, allTopics: 2}, {quota: 1, pool: 1},

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 var testSalt, testSalted = []byte("salt of the test"), bytes.Repeat([]byte("salted password."), 4)
@@ -119,6 +120,7 @@ func TestAlterScramIsDenied(t *testing.T) {
 
 // At the memory budget, a user's changes are still applied atomically.
 func TestScramsAreBounded(t *testing.T) {
+	soak.NeverRaced(t)
 	c := newFixture(t).connect(plainListener)
 	alterScram(c, scramOps("there:1"))
 	for i, full := 0, false; !full; i++ {

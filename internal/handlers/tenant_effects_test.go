@@ -56,6 +56,7 @@ type observation struct {
 
 // A super user's plan lists exactly what requests show before and after a random change.
 func TestPlanMatchesWhatRequestsShow(t *testing.T) {
+	soak.NeverRaced(t)
 	covered := map[string]bool{}
 	for seed := range soak.Runs(16, 1000) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -46,6 +46,7 @@ type isolationRun struct {
 // Random requests of every API by one tenant change nothing of another tenant or the operator,
 // and reveal none of their names.
 func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
+	soak.RacedInSoak(t)
 	changed := map[string]bool{}
 	for seed := range soak.Runs(4, 200) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

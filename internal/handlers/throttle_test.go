@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // forEachModel runs f in virtual time under both quota models, with one topic. window is
@@ -154,6 +155,7 @@ func TestFetchIsThrottled(t *testing.T) {
 // The bytes charged are between 99% and 100% of the burst plus the rate times the
 // elapsed time.
 func TestFetchLongRunRate(t *testing.T) {
+	soak.NeverRaced(t)
 	forEachModel(t, func(t *testing.T, r *fixture, id kafka.TopicID, window float64) {
 		const burst = 50_000
 		rate := burst / window

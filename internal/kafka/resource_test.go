@@ -4,9 +4,12 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/test/soak"
 )
 
 func TestOperationsMatchKmsg(t *testing.T) {
+	soak.NeverRaced(t)
 	for o := OpAny; o <= OpDescribeTokens; o++ { // kmsg does not know TWO_PHASE_COMMIT yet
 		theirs, err := kmsg.ParseACLOperation(o.String())
 		if err != nil || int8(theirs) != int8(o) {
@@ -16,6 +19,7 @@ func TestOperationsMatchKmsg(t *testing.T) {
 }
 
 func TestResourceTypesMatchKmsg(t *testing.T) {
+	soak.NeverRaced(t)
 	for r := ResourceAny; r <= ResourceUser; r++ {
 		theirs, err := kmsg.ParseACLResourceType(r.String())
 		if err != nil || int8(theirs) != int8(r) {

@@ -184,6 +184,7 @@ func (p progress) check(t *testing.T, fs vfs.FS) {
 // TestCrashAtEveryCall interrupts the workload at every file system call, including
 // partial writes, and checks recovery from a kill and from power failures.
 func TestCrashAtEveryCall(t *testing.T) {
+	soak.NeverRaced(t)
 	whole := vfs.NewCrash("/data")
 	p := runWorkload(whole)
 	if p.pending != "" || !strings.Contains(p.acked, "producers 2000") {
@@ -217,6 +218,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 }
 
 func TestCrashDuringStartupSnapshot(t *testing.T) {
+	soak.RacedInSoak(t)
 	full := vfs.NewCrash("/data")
 	s, stop, err := openOn(full)
 	if err != nil {

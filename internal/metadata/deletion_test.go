@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // fleet starts and stops brokers that record their deletion settings.
@@ -123,6 +124,7 @@ func TestClusterAppliesTheValueThatDeletesLeast(t *testing.T) {
 }
 
 func TestOddBrokerDeletesNothingWhileAlone(t *testing.T) {
+	soak.RacedInSoak(t)
 	withFleet(t, func(t *testing.T, f *fleet) {
 		a, _, _ := f.startThree()
 		if got := a.Image().DifferingBrokers(retentionMS); len(got) > 0 {
@@ -164,6 +166,7 @@ func TestDynamicConfigsPrecedeTheRecords(t *testing.T) {
 }
 
 func TestAbsentBrokersAreForgotten(t *testing.T) {
+	soak.RacedInSoak(t)
 	withFleet(t, func(t *testing.T, f *fleet) {
 		f.startThree()
 		f.stop(3)

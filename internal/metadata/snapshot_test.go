@@ -155,6 +155,7 @@ func asMap[K comparable, V any]() cmp.Option {
 }
 
 func TestSnapshotRebuildsImage(t *testing.T) {
+	soak.NeverRaced(t)
 	kept, done := map[string]bool{}, map[string]bool{}
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, seed))
@@ -209,6 +210,7 @@ func growLog(t *testing.T, s *Store, size int64) {
 }
 
 func TestLogStaysSmall(t *testing.T) {
+	soak.RacedInSoak(t)
 	log, stop, err := openSegmentLog(vfs.Memory(), "/data", LogConfig())
 	if err != nil {
 		t.Fatal(err)
@@ -245,6 +247,7 @@ func TestLogStaysSmall(t *testing.T) {
 }
 
 func TestLiveStateIsSnapshottedRarely(t *testing.T) {
+	soak.RacedInSoak(t)
 	log := &memoryLog{}
 	s := open(t, log)
 	for i := range 100 {

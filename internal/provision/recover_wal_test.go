@@ -25,6 +25,7 @@ import (
 	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/test/soak"
 )
 
 func eventually(t *testing.T, what string, done func() bool) {
@@ -100,6 +101,7 @@ func cloneBucket(t *testing.T, from *objecttest.Memory) *objecttest.Memory {
 }
 
 func TestRecoverAfterFailureOfEachCall(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	c := brokertest.StartCluster(t, 1, func(c *broker.Config) { c.Quota.Model, c.Cluster.CheckpointInterval = "kafka", time.Hour })
 	connect(t, c.Addrs()...).populate()

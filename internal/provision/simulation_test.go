@@ -55,6 +55,7 @@ type simTopic struct {
 // TestSimulatedHistories runs clients through failovers, handovers and bucket outages, and
 // loses etcd or restores a snapshot of it at random moments. A seed fixes the rolls of the dice, but not who gets them.
 func TestSimulatedHistories(t *testing.T) {
+	soak.NeverRaced(t)
 	for seed := range soak.Runs(12, 1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

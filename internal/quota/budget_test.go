@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // At the budget, only entries that add memory are rejected. Removals free space.
@@ -49,6 +50,7 @@ func testOverrideBudget(t *testing.T, e *Enforcer) {
 }
 
 func TestDefaultBudgetFits30000Users(t *testing.T) {
+	soak.NeverRaced(t)
 	e := newKafka()
 	for i := range 30_000 {
 		if err := alter(e, user(fmt.Sprintf("user-%d", i)), set("producer_byte_rate", 1), set("consumer_byte_rate", 1)).Err; err != nil {

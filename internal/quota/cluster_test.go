@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
+	"kaasd/test/soak"
 )
 
 const (
@@ -26,6 +27,7 @@ func eachBudget(t *testing.T, n int, test func(*simulatedCluster)) {
 }
 
 func TestClusterBudgetIsDividedEqually(t *testing.T) {
+	soak.RacedInSoak(t)
 	for _, n := range []int{1, 3, 12} {
 		eachBudget(t, n, func(c *simulatedCluster) {
 			all := c.saturateAll()
@@ -81,6 +83,7 @@ func TestClusterBudgetFollowsDemand(t *testing.T) {
 }
 
 func TestClusterBudgetHoldsWithLargeRequests(t *testing.T) {
+	soak.RacedInSoak(t)
 	eachBudget(t, 3, func(c *simulatedCluster) {
 		var all []*workload
 		for i, b := range c.brokers {

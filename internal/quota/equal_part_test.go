@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 var produceLimits = map[string]string{
@@ -33,6 +34,7 @@ func TestLightProducerDoesNotWaitForSharedDebt(t *testing.T) {
 }
 
 func TestManyLightProducersShareTheRate(t *testing.T) {
+	soak.RacedInSoak(t)
 	simulateKind(t, model.Produce, plainEnforcer, produceLimits["pool p"], func(s *simulation) {
 		w := s.start("a", 200, 10_000, 4*time.Second)
 		time.Sleep(time.Minute)
@@ -79,6 +81,7 @@ func TestReconnectingMeetsTheTightestLimit(t *testing.T) {
 }
 
 func TestRateHoldsForNewAndOldConnectionsTogether(t *testing.T) {
+	soak.RacedInSoak(t)
 	for _, name := range []string{"pool p", "topic rule logs.*"} {
 		for _, size := range []int{2000, 100_000} { // within and beyond the credit of an equal part
 			simulateKind(t, model.Produce, plainEnforcer, produceLimits[name], func(s *simulation) {

@@ -10,10 +10,12 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // Twenty identical consumers of one user get similar shares.
 func TestFairness(t *testing.T) {
+	soak.RacedInSoak(t)
 	for _, c := range []struct {
 		rate        float64
 		batch, want int

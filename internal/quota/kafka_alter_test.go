@@ -15,6 +15,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 func TestKafkaAlterRejectsInvalidEntries(t *testing.T) {
@@ -208,6 +209,7 @@ func TestKafkaOneResultPerEntity(t *testing.T) {
 
 // A quadratic duplicate check would take an hour here and time out.
 func TestEntityOfManyComponents(t *testing.T) {
+	soak.NeverRaced(t)
 	all := make([]model.Component, 1<<20)
 	for i := range all {
 		all[i].Type = strconv.Itoa(1<<24 + i)

@@ -123,6 +123,7 @@ func TestNewBucketIsFullAtRequestArrival(t *testing.T) {
 }
 
 func TestKafkaProduceRate(t *testing.T) {
+	soak.NeverRaced(t)
 	for _, entity := range levelEntities {
 		for _, rate := range []float64{64 * kB, 10 * mB} {
 			for _, conns := range []int{1, 20, 100} {
@@ -145,6 +146,7 @@ func TestKafkaProduceRate(t *testing.T) {
 }
 
 func TestKafkaFetchRate(t *testing.T) {
+	soak.NeverRaced(t)
 	for _, entity := range levelEntities {
 		for _, rate := range []float64{64 * kB, mB, 10 * mB} {
 			for _, conns := range []int{1, 5, 20} {

@@ -192,6 +192,7 @@ func (r *reference) resolve(user, client, key string) (limit float64, owner kafk
 // Applies random changes while clients stay connected. After each one, limits and
 // buckets must match the reference, and unreachable buckets must be unlimited.
 func TestAgainstReference(t *testing.T) {
+	soak.NeverRaced(t)
 	users, clients := []string{"a", "b", "c"}, []string{"x", "xy", "xyz", "z", ""}
 	for seed := range soak.Runs(12, 600) {
 		r := rand.New(rand.NewPCG(seed, 7))

@@ -64,6 +64,7 @@ func measure(l *load, rate float64, size int) float64 {
 }
 
 func TestProduceRate(t *testing.T) {
+	soak.RacedInSoak(t)
 	loadCases(t, func(t *testing.T, rate float64, conns, size int) {
 		l := newLoad(rate, conns)
 		l.produce(size, serviceTime(rate, conns, size))
@@ -85,6 +86,7 @@ func checkAccounting(t *testing.T, l *load, rate float64) {
 }
 
 func TestFetchRate(t *testing.T) {
+	soak.RacedInSoak(t)
 	loadCases(t, func(t *testing.T, rate float64, conns, size int) {
 		l := newLoad(rate, conns)
 		l.fetch(size, max(size, mB), serviceTime(rate, conns, size))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // A batch takes so long that the rate of a broker's or tenant's part changes with each one.
@@ -75,6 +76,7 @@ func (s *simulation) expectProgress(all []*workload) {
 }
 
 func TestProgressUnderAClusterBudget(t *testing.T) {
+	soak.RacedInSoak(t)
 	for _, brokers := range []int{2, 3} {
 		t.Run(fmt.Sprint(brokers), func(t *testing.T) {
 			eachBudget(t, brokers, func(c *simulatedCluster) {

@@ -7,6 +7,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 const ms = time.Millisecond
@@ -71,6 +72,7 @@ func TestRequestTimeSpike(t *testing.T) {
 }
 
 func TestRequestTimeLongRunRate(t *testing.T) {
+	soak.NeverRaced(t)
 	for _, entity := range levelEntities {
 		t.Run(entity, func(t *testing.T) {
 			l := newKafkaLoad(t, entity, kafka.RequestPercentage, 20, 10)

@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
+	"kaasd/test/soak"
 )
 
 func setPolicy(t testing.TB, e *Enforcer, text string) {
@@ -130,6 +131,7 @@ func (s *simulation) within(percent float64, what string, got, want float64) {
 }
 
 func TestSharedLimitsHoldLongRunRate(t *testing.T) {
+	soak.NeverRaced(t)
 	for name, text := range map[string]string{
 		"pool":   `pools: [{name: p, users: ["*"], RATE: 2MB}]`,
 		"topic":  `topics: [{name: "logs.*", RATE: 2MB}]`,

@@ -14,6 +14,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/test/soak"
 )
 
 // addrConn overrides a connection's remote address.
@@ -63,6 +64,7 @@ func (d *latencyConn) Write(p []byte) (int, error) {
 // Stalled handshakes from one address are evicted early, and slow clients from other
 // addresses are not.
 func TestBusyNetworkIsEvictedFirst(t *testing.T) {
+	soak.RacedInSoak(t)
 	const flood = 2000
 	o, config := tlsOptions(t)
 	sends := func(what string) func(net.Conn) {
@@ -111,6 +113,7 @@ func TestBusyNetworkIsEvictedFirst(t *testing.T) {
 
 // Distant clients behind one NAT address all reconnect at once.
 func TestReconnectBurstIsNotEvicted(t *testing.T) {
+	soak.RacedInSoak(t)
 	const clients, trip = 1200, 300 * time.Millisecond
 	for name, version := range map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13} {
 		t.Run(name, func(t *testing.T) {

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"kaasd/test/soak"
 )
 
 // helperEnv makes the test binary run as a client process. Its value is "mode count
@@ -119,6 +121,7 @@ func resident(t *testing.T) int {
 
 // The test opens 10,000 connections, or as many as the descriptor limit allows.
 func TestIdleConnectionsUseLittleMemory(t *testing.T) {
+	soak.RacedInSoak(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("the resident memory is read from /proc")
 	}

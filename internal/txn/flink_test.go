@@ -153,6 +153,7 @@ func (j *flinkJob) crashLoop(subtasks int, d time.Duration) {
 }
 
 func TestFlinkSinkRecoversAtAFullBudget(t *testing.T) {
+	soak.RacedInSoak(t)
 	for name, fail := range map[string]func(j *flinkJob, subtasks int){
 		"one failure, stop and broker restart": func(j *flinkJob, n int) {
 			j.write()

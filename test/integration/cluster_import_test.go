@@ -8,10 +8,12 @@ import (
 	"kaasd/internal/provision"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // TestImportOfReleasedDirectories imports the cleanly stopped data directories of each release.
 func TestImportOfReleasedDirectories(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	forEachFixture(t, "data-*-stopped.zip", func(t *testing.T, f fixture) {
 		dir, err := segment.OpenStopped(vfs.OS(), f.extract(t))

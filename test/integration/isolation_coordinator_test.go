@@ -14,6 +14,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/tenant"
+	"kaasd/test/soak"
 )
 
 // A leak creates one piece of state with a new name, and returns the broker's error.
@@ -86,6 +87,7 @@ func leakGroupConfig(t *testing.T, client *kgo.Client, group string) error {
 }
 
 func TestLeakedCoordinatorStateLeavesRoomForOthers(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	long := strings.Repeat("x", 30_000) // fills a budget with few requests
 	const limits = "pools: [{name: a, users: [alice], max_groups: 3, max_transactional_ids: 3}]"

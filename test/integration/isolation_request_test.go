@@ -11,9 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/test/soak"
 )
 
 func TestCompressedFloodThrottlesOnlyItsPool(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	f := startTwoTenants(t, 1, "pools: [{name: a, users: [alice], request: 1%}]")
 	f.createTopic(alice, "flood")

@@ -52,6 +52,7 @@ func killCount() int {
 }
 
 func TestKill(t *testing.T) {
+	soak.RacedInSoak(t)
 	for _, flush := range []string{"os", "interval", "always"} {
 		t.Run(flush, func(t *testing.T) { killUnderLoad(t, runKillable(t, "user", flush), killCount()) })
 	}

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // memoryInUse returns the bytes of heap and stack in use. It measures the whole process,
@@ -137,6 +138,7 @@ func futureCompressedBatch(c record.Codec, size int) record.Batch {
 
 // Concurrent validation of highly compressed batches uses bounded memory.
 func TestCompressionBombs(t *testing.T) {
+	soak.RacedInSoak(t)
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	connections := repetitions(2, 8)
@@ -170,6 +172,7 @@ func TestCompressionBombs(t *testing.T) {
 
 // A timestamp lookup does not decompress a whole batch into memory.
 func TestListOffsetsStreamsCompressedBatch(t *testing.T) {
+	soak.RacedInSoak(t)
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	client.newTopic("bomb")

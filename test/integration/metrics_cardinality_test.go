@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // perFamily counts a quota type's series in each per-entity metric family.
@@ -154,6 +155,7 @@ func TestClientsCannotCreateSeries(t *testing.T) {
 // Under a default quota each client ID has its own bucket, but the number of series
 // stays bounded and the totals exact.
 func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)

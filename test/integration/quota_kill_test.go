@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // quotasByEntity holds quota values by nameOf and key. An entity without values is absent.
@@ -113,6 +114,7 @@ func (a *alterer) take(described quotasByEntity) quotasByEntity {
 // After SIGKILL, acknowledged alterations are present, and a request in flight is applied
 // to all of its entities or to none.
 func TestQuotasSurviveKill(t *testing.T) {
+	soak.RacedInSoak(t)
 	k := runKillable(t, "kafka", "interval")
 	user, anyUser := named(kafka.EntityUser, "u\xff"), defaultOf(kafka.EntityUser)
 	client, anyClient := named(kafka.EntityClientID, "c"), defaultOf(kafka.EntityClientID)

@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 func TestQuotasSurviveRestart(t *testing.T) {
@@ -170,6 +171,7 @@ func TestAlterAfterFsyncFailure(t *testing.T) {
 
 // A request may alter 10,000 values. With one more, all of its entries are rejected.
 func TestAlterValueCountLimit(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b := brokertest.Start(t, kafkaModel, dataDir)
@@ -209,6 +211,7 @@ func TestAlterValueCountLimit(t *testing.T) {
 // A request just below the size limit, with binary entity names, is applied and
 // persisted.
 func TestAlterAtRequestSizeLimit(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	limit := scaled(8 << 20)
 	dataDir := withTempDataDir(t)

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // exchange is a request and response recorded between a client and Apache Kafka 4.4.0.
@@ -76,6 +77,7 @@ func (h *hexText) UnmarshalText(text []byte) (err error) {
 // TestRecordedExchanges replays each recorded request and compares the outcome and the
 // shape of the response with Kafka's. differenceReason lists the exceptions.
 func TestRecordedExchanges(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	all := recordings(t)
 	if len(all) != 1535 {

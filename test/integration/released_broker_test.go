@@ -14,11 +14,13 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/test/harness"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // TestReleasedInterfaces fails if something that a release offered to programs is gone.
 // docs/internals/testing.md says how to record a release.
 func TestReleasedInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	for name, probe := range map[string]func(*testing.T, *released.Interface){"commands": probeCommands, "single-node": probeSingleNode} {
 		t.Run(name, func(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"kaasd/internal/provision"
 	"kaasd/test/harness"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 const clusterCommands = `
@@ -37,6 +38,7 @@ cluster unpin busy`
 // TestReleasedClusterInterfaces records a release on etcd and MinIO, and runs the current
 // code on in-memory stores.
 func TestReleasedClusterInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	released.Check(t, "cluster", "0.2.0", func(t *testing.T, in *released.Interface) {
 		b := &brokerProbe{commandProbe: newCommandProbe(t, in), dir: probeFiles(t, in.Release)}

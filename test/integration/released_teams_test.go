@@ -6,6 +6,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 const (
@@ -52,6 +53,7 @@ topic create taken.orders`
 // TestReleasedTeamInterfaces covers the tenant file, the keys that a team sets, its client files and
 // metrics, and the copy of its topics.
 func TestReleasedTeamInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	released.Check(t, "teams", "0.5.0", func(t *testing.T, in *released.Interface) {
 		c, dir := newCommandProbe(t, in), probeFiles(t, in.Release)

@@ -6,6 +6,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 const (
@@ -78,6 +79,7 @@ var tenantRoutes = []string{
 // TestReleasedTenantInterfaces covers stored tenants, and the users and profiles that go with
 // them. They get a broker of their own, because a stored tenant changes what anonymous clients may do.
 func TestReleasedTenantInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	released.Check(t, "tenants", "0.4.0", func(t *testing.T, in *released.Interface) {
 		c, dir := newCommandProbe(t, in), probeFiles(t, in.Release)

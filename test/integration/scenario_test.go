@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // scenario is a recorded sequence of admin requests and Apache Kafka 4.4.0's responses.
@@ -70,6 +71,7 @@ func differingSteps(all []difference, scenario string) map[int]bool {
 
 // Responses must equal Kafka's, ignoring array order and error messages.
 func TestKafkaModelScenarios(t *testing.T) {
+	soak.RacedInSoak(t)
 	t.Parallel()
 	all := scenarios(t)
 	if len(all) != 78 {

@@ -14,11 +14,13 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/config"
+	"kaasd/test/soak"
 )
 
 // Release 0.1.0 accepted all of this state with memory.limit=512MiB. The test is not
 // parallel, because the broker measures the memory of the whole process.
 func TestStateAboveItsBudgetGrowsWhileMemoryIsFree(t *testing.T) {
+	soak.RacedInSoak(t)
 	ctx, dir := t.Context(), t.TempDir()
 	core, logs := observer.New(zap.WarnLevel)
 	start := func(memoryLimit int64) (*brokertest.Broker, *kadm.Client) {

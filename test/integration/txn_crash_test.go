@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 func onCrashFS(fs *vfs.Crash, flush storage.Flush, bootID string) func(*broker.Config) {
@@ -72,6 +73,7 @@ func collectTxnCrashes(t *testing.T, v txnVersions, flush storage.Flush) (crashe
 }
 
 func TestTransactionsSurviveACrashAtEveryCall(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	for name, flush := range map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways} {
 		t.Run(name, func(t *testing.T) {

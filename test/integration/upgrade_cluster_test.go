@@ -24,6 +24,7 @@ import (
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/provision"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 const fixtureShards = 4
@@ -42,6 +43,7 @@ func newFixtureCluster(t *testing.T) *brokertest.Cluster {
 // TestReleasedClusters starts brokers on the stores that a killed broker of each release left,
 // and recovers the cluster from the bucket alone.
 func TestReleasedClusters(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok && r.Since("0.2.0") {
 		recordCluster(newProgram(t, r))
 	}

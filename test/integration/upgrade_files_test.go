@@ -17,10 +17,12 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // TestReleasedCredentials loads the credentials files that each release has written.
 func TestReleasedCredentials(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok {
 		p := newProgram(t, r)
 		recordCredentials(p, 1, "")
@@ -70,6 +72,7 @@ func describeCredentials(p *program, path string, n *node) string {
 // TestReleasedPolicies loads a policy with every key of each release, and one that the release
 // has suggested.
 func TestReleasedPolicies(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok && r.Since("0.2.0") {
 		p := newProgram(t, r)
 		recordPolicy(p, "policy-all-keys", policyOf(r))

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"kaasd/test/soak"
 )
 
 // storedFormat says where the source defines a format's version, and where a fixture shows it.
@@ -65,6 +67,7 @@ func versionOfFirstRecord(t *testing.T, segment []byte) int {
 // TestReleasedFixturesCoverEveryFormat fails if the source has a format version that no
 // fixture has.
 func TestReleasedFixturesCoverEveryFormat(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	recorded := map[string]bool{}
 	forEachFixture(t, "*.zip", func(t *testing.T, f fixture) {

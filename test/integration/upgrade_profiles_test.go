@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // The fixture's addresses stand for those of the test's servers. Its password needs every kind
@@ -24,6 +25,7 @@ const (
 
 // TestReleasedProfiles logs in with the selected profile that each release has saved.
 func TestReleasedProfiles(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok && r.Since("0.4.0") {
 		recordProfile(newProgram(t, r))
 	}

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // tenantFixtures describes the fixtures of one format of stored tenants.
@@ -25,11 +26,13 @@ type tenantFixtures struct {
 
 // TestReleasedTenants opens data format 3 and version 2 of a cluster, which add stored tenants.
 func TestReleasedTenants(t *testing.T) {
+	soak.NeverRaced(t)
 	tenantFixtures{name: "tenants", since: "0.4.0", clusterVersion: 2}.check(t)
 }
 
 // TestReleasedTeamKeys opens data format 4 and version 3 of a cluster.
 func TestReleasedTeamKeys(t *testing.T) {
+	soak.NeverRaced(t)
 	const keys = "shop.restricted=shop.reader,shop.ro-*;shop.protected=orders,audit-*;shop.self_service=true;" +
 		"shop.imports=clicks=web.events,rates"
 	tenantFixtures{name: "team-keys", since: "0.5.0", clusterVersion: 3, newKeys: keys}.check(t)
@@ -117,6 +120,7 @@ func (x tenantFixtures) recordInCluster(p *program) {
 // TestReleasedDeclaredTenants opens version 2 of the tenant file, with a data directory that has
 // applied it. A later change survives the start only if what was last applied is still readable.
 func TestReleasedDeclaredTenants(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok && r.Since("0.5.0") {
 		recordDeclaredTenants(newProgram(t, r))
 	}

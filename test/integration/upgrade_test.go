@@ -25,6 +25,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/test/harness"
 	"kaasd/test/released"
+	"kaasd/test/soak"
 )
 
 // fixtureProperties keep the state in the fixtures from expiring as they get older.
@@ -157,6 +158,7 @@ func (f fixture) expectUsable(t *testing.T, b *brokertest.Broker) {
 
 // TestReleasedDataDirectories opens the data directories and backups of each release.
 func TestReleasedDataDirectories(t *testing.T) {
+	soak.NeverRaced(t)
 	if r, ok := released.Recording(); ok {
 		recordDataDirectories(newProgram(t, r))
 	}

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // body is implemented by every kmsg request and response.
@@ -85,6 +86,7 @@ func decodeKmsg(t testing.TB, v int16, d direction, b []byte) body {
 }
 
 func TestFlexibleVersionsMatchKmsg(t *testing.T) {
+	soak.NeverRaced(t)
 	eachVersion(t, func(t *testing.T, a message.API, v int16, d direction) {
 		k := d.theirs()
 		k.SetVersion(v)
@@ -96,6 +98,7 @@ func TestFlexibleVersionsMatchKmsg(t *testing.T) {
 
 // Random messages from either codec have the same bytes and field values in the other.
 func TestRandomMessagesMatchKmsg(t *testing.T) {
+	soak.NeverRaced(t)
 	eachVersion(t, func(t *testing.T, a message.API, v int16, d direction) {
 		for seed := range uint64(60) {
 			m := d.ours()

@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/fault"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/test/soak"
 )
 
 func (n *node) checkpointAge() time.Duration { return n.session.Load().scheduler.latest().age }
@@ -84,6 +85,7 @@ func TestSmallTailStaysNearTheHead(t *testing.T) {
 }
 
 func TestCheckpointAgeCountsFromTheEndOfTheWait(t *testing.T) {
+	soak.RacedInSoak(t)
 	simulate(t, func(c *cluster) {
 		n := c.start()
 		l := n.own(0)
@@ -149,6 +151,7 @@ func TestWaitingTailKeepsItsWAL(t *testing.T) {
 }
 
 func TestCheckpointAgeOfATailThatNeverWaited(t *testing.T) {
+	soak.RacedInSoak(t)
 	commit := func(c *cluster, bytes int) *node {
 		n := c.start()
 		l := n.own(0)

@@ -64,6 +64,7 @@ func (n *slowNode) logMemory() {
 }
 
 func TestBackgroundWorkKeepsUpOnSlowStore(t *testing.T) {
+	soak.NeverRaced(t)
 	simulate(t, func(c *cluster) {
 		const rounds = 16 // until a merge
 		n := startSlowNode(c)
@@ -90,6 +91,7 @@ func TestBackgroundWorkKeepsUpOnSlowStore(t *testing.T) {
 
 // The default shutdown.timeout leaves 15 s for 10,000 logs.
 func TestBusyLogsAreReleasedInTimeOnSlowStore(t *testing.T) {
+	soak.NeverRaced(t)
 	simulate(t, func(c *cluster) {
 		n := startSlowNode(c)
 		start := time.Now()

@@ -147,6 +147,7 @@ func (w *workload) lifecycle() {
 }
 
 func TestCrashAtEachStep(t *testing.T) {
+	soak.RacedInSoak(t)
 	const late = 2 * time.Second
 	crashes := map[string]fault.Fault{
 		"before the call": {Outcome: fault.Fail},

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/test/soak"
 )
 
 // once returns a hook that applies f to the first call.
@@ -150,6 +151,7 @@ func TestBackpressure(t *testing.T) {
 }
 
 func TestSlowCheckpointsPaceProducers(t *testing.T) {
+	soak.RacedInSoak(t)
 	simulate(t, func(c *cluster) {
 		c.options.CacheBytes = 8 << 20
 		n := c.start()

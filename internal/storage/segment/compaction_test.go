@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // wantBatches checks the log and compares its batches with want. Records appear as
@@ -247,6 +248,7 @@ func dirtyModel(t *testing.T) *model {
 }
 
 func TestCrashAtEveryCallOfSwap(t *testing.T) {
+	soak.NeverRaced(t)
 	whole := dirtyModel(t)
 	first := len(whole.fs.Calls())
 	if !whole.clean(time.Hour) {

@@ -230,6 +230,7 @@ var flushModes = map[string]storage.Flush{"os": storage.FlushOS, "interval": sto
 // Crashes at every mutating call, and partway through writes, then checks recovery after
 // a kill and after power failures.
 func TestCrashAtEveryCall(t *testing.T) {
+	soak.NeverRaced(t)
 	for name, flush := range flushModes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -265,6 +265,7 @@ func (d *diskRun) failAt(call int, fault diskFault) {
 // Fails each call in turn, restarts, writes more, and cuts the power. Outside the soak, the kinds
 // of fault take turns, and only the syncs of segments get several.
 func TestDiskFailsLikeLinux(t *testing.T) {
+	soak.NeverRaced(t)
 	loads := map[string]diskLoad{
 		"always":   {flush: storage.FlushAlways, logs: []kafka.TopicPartition{orders, metadataLog}},
 		"interval": {flush: storage.FlushInterval, logs: []kafka.TopicPartition{orders, other, groupLog}},
@@ -303,6 +304,7 @@ func TestDiskFailsLikeLinux(t *testing.T) {
 
 // The pass writes cleaned segments, abort indexes and the cleaner's checkpoint.
 func TestDiskFailsLikeLinuxDuringCompaction(t *testing.T) {
+	soak.NeverRaced(t)
 	whole := dirtyModel(t)
 	first := len(whole.fs.Calls())
 	whole.clean(time.Hour)
@@ -329,6 +331,7 @@ func TestDiskFailsLikeLinuxDuringCompaction(t *testing.T) {
 
 // The repair of a bad block writes a .cut file and a placeholder, both for offsets that count as synced.
 func TestDiskFailsLikeLinuxDuringRepair(t *testing.T) {
+	soak.NeverRaced(t)
 	for call, done := 0, false; !done; call++ {
 		o, fs, tail := badBlock(t)
 		failCall(fs, call, false)

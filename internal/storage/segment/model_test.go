@@ -260,6 +260,7 @@ func (m *model) step(rng *rand.Rand) {
 }
 
 func TestModelOfTransactionsCompactionAndRestarts(t *testing.T) {
+	soak.NeverRaced(t)
 	for seed := range soak.Runs(30, 3000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m, rng := newModel(t), rand.New(rand.NewPCG(seed, 0))

@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // expiringModel has three synced segments. Producer 1 has an open transaction in the
@@ -64,6 +65,7 @@ func (m *model) fillDisk() {
 }
 
 func TestProducersSurviveCrashAtEveryCallOfRetention(t *testing.T) {
+	soak.NeverRaced(t)
 	histories := map[string]func(*model){
 		"stale checkpoint": func(*model) {},
 		"fresh checkpoint": func(m *model) { must(m.t, m.store.checkpoint()) },

@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 const manyProducers = 100 // their snapshot exceeds smallSnapshotBytes
@@ -77,6 +78,7 @@ func TestRebuiltSnapshotOmitsExpiredProducers(t *testing.T) {
 }
 
 func TestProducersSurviveCrashAtEveryCallOfThinning(t *testing.T) {
+	soak.NeverRaced(t)
 	for call, finished := 1, false; !finished; call++ {
 		m := manySnapshots(t)
 		want := m.producerIDs()

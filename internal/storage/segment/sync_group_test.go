@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 var errInjected = errors.New("injected I/O error")
@@ -440,6 +441,7 @@ func (w *sharedWorkload) check(t *testing.T, c *vfs.Crash) {
 
 // The last log is on another file system, so both ways to sync are crashed.
 func TestCrashAtEveryCallOfSharedFlushes(t *testing.T) {
+	soak.NeverRaced(t)
 	t.Parallel()
 	whole := vfs.NewCrash("/data").WithJournal("orders-2")
 	if !new(sharedWorkload).run(whole) || !slices.Contains(whole.Calls(), "writeback orders-0/"+baseName(0)+logSuffix) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 func badBlock(t *testing.T) (Options, *vfs.Crash, []byte) {
@@ -55,6 +56,7 @@ func wantTailKept(t *testing.T, fsys vfs.FS, tail []byte) {
 }
 
 func TestBadBlockKeepsTheWholeTail(t *testing.T) {
+	soak.RacedInSoak(t)
 	o := testOptions(vfs.Memory(), "/data")
 	tail := damageThirdBatch(t, o, 66, 1<<20)
 	s := openStore(t, o)
@@ -78,6 +80,7 @@ func TestBadBlockOnFullDiskWaitsForSpace(t *testing.T) {
 }
 
 func TestBadBlockKeepsAnEarlierCutFile(t *testing.T) {
+	soak.RacedInSoak(t)
 	o := killed(t)
 	var tails [][]byte
 	for range 2 {

@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // abortedModel has an aborted transaction that spans two sealed segments.
@@ -51,6 +52,7 @@ func TestUnwritableAbortIndexHoldsRecoveryPoint(t *testing.T) {
 }
 
 func TestAbortsBoundActiveSegmentAndSurviveRestart(t *testing.T) {
+	soak.RacedInSoak(t)
 	m := newModel(t)
 	m.log.Configure(defaultConfig())
 	for range maxAborts {
