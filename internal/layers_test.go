@@ -11,12 +11,13 @@ import (
 // layers lists the package trees from the lowest layer to the highest. A package
 // may import lower layers and its own tree.
 var layers = [][]string{
-	{"kafka", "fatal", "fault", "ctxtime", "duration", "sorted", "turns", "version"},
-	{"codec", "watch", "limit", "metric", "textfile", "bytesize", "control"},
-	{"kv", "object", "tenant", "configunit", "clientfile"},
-	{"server", "quota", "auth", "credstore", "certificate", "storage"},
+	{"kafka", "fatal", "ctxtime", "sorted", "version"},
+	{"input", "limit", "metric"},
+	{"codec"},
+	{"tenant"},
+	{"server", "quota", "auth", "credstore", "storage"},
 	{"metadata", "cluster"},
-	{"partition", "delegation", "tenantplan"},
+	{"partition", "tenantplan"},
 	{"group", "txn"},
 	{"handlers", "admin", "kube", "provision"},
 	{"config"},
@@ -25,25 +26,25 @@ var layers = [][]string{
 	{"cmd", "scripts", "test"},
 }
 
-// confined maps a library's import prefix to the only trees whose non-test code
+// confined maps a library's import prefix to the only directories whose non-test code
 // may import it.
 var confined = map[string][]string{
 	"github.com/spf13/cobra":                     {"cli"},
 	"github.com/spf13/pflag":                     {"cli", "config"},
 	"github.com/twmb/franz-go":                   {"cli", "test"},
-	"github.com/fsnotify/fsnotify":               {"watch"},
-	"github.com/go-jose/":                        {"auth"},
+	"github.com/fsnotify/fsnotify":               {"input/watch"},
+	"github.com/go-jose/":                        {"auth/oauth"},
 	"github.com/klauspost/compress":              {"codec"},
 	"github.com/pierrec/lz4":                     {"codec"},
-	"go.yaml.in/yaml":                            {"textfile", "tenant", "quota", "admin", "config", "cli"},
-	"golang.org/x/crypto/":                       {"admin", "certificate"},
+	"go.yaml.in/yaml":                            {"input/textfile", "tenant", "quota", "admin", "config", "cli"},
+	"golang.org/x/crypto/":                       {"admin", "auth/certificate"},
 	"golang.org/x/term":                          {"cli"},
-	"golang.org/x/text/":                         {"auth", "textfile"},
+	"golang.org/x/text/":                         {"auth", "input/textfile"},
 	"k8s.io/":                                    {"kube", "cmd"},
-	"net/http":                                   {"auth", "kube", "admin", "cli", "object", "cluster", "test"},
-	"go.etcd.io/":                                {"kv", "test"},
-	"google.golang.org/grpc":                     {"kv"},
-	"github.com/minio/":                          {"object", "test"},
+	"net/http":                                   {"auth/oauth", "kube", "admin", "cli", "storage/object", "cluster", "test"},
+	"go.etcd.io/":                                {"storage/kv", "test"},
+	"google.golang.org/grpc":                     {"storage/kv"},
+	"github.com/minio/":                          {"storage/object", "test"},
 	"github.com/santhosh-tekuri/jsonschema":      {},
 	"github.com/rogpeppe/go-internal/testscript": {},
 }
@@ -51,8 +52,12 @@ var confined = map[string][]string{
 // locate returns the tree and layer of a package in this module. The layer is -1
 // if the tree is not listed.
 func locate(pkg string) (tree string, layer int) {
-	tree, _, _ = strings.Cut(strings.TrimPrefix(strings.TrimPrefix(pkg, "kaasd/"), "internal/"), "/")
+	tree, _, _ = strings.Cut(shortPath(pkg), "/")
 	return tree, slices.IndexFunc(layers, func(trees []string) bool { return slices.Contains(trees, tree) })
+}
+
+func shortPath(pkg string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(pkg, "kaasd/"), "internal/")
 }
 
 func checkImport(pkg, imported string) error {
@@ -69,9 +74,10 @@ func checkImport(pkg, imported string) error {
 	if layer == 0 && strings.Contains(imported, ".") {
 		return fmt.Errorf("%s imports %s, but may use only the standard library", pkg, imported)
 	}
-	for prefix, trees := range confined {
-		if strings.HasPrefix(imported, prefix) && !slices.Contains(trees, tree) {
-			return fmt.Errorf("%s imports %s, which is confined to %v", pkg, imported, trees)
+	holdsPackage := func(dir string) bool { return strings.HasPrefix(shortPath(pkg)+"/", dir+"/") }
+	for prefix, dirs := range confined {
+		if strings.HasPrefix(imported, prefix) && !slices.ContainsFunc(dirs, holdsPackage) {
+			return fmt.Errorf("%s imports %s, which is confined to %v", pkg, imported, dirs)
 		}
 	}
 	return nil
@@ -102,6 +108,8 @@ func TestCheckImport(t *testing.T) {
 		{"kaasd/internal/quota", "kaasd/internal/handlers", false},
 		{"kaasd/internal/quota", "kaasd/internal/auth", false},
 		{"kaasd/internal/quota", "github.com/fsnotify/fsnotify", false},
+		{"kaasd/internal/storage/kv/etcd", "google.golang.org/grpc", true},
+		{"kaasd/internal/storage/segment", "google.golang.org/grpc", false},
 		{"kaasd/internal/kafka", "go.uber.org/zap", false},
 		{"kaasd/internal/unlisted", "fmt", false},
 	}

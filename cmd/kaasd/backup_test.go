@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kaasd/internal/control"
 	"kaasd/internal/storage/backup"
+	"kaasd/internal/storage/control"
 	"kaasd/test/harness"
 	"kaasd/test/soak"
 )

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/semaphore"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/limit"
 )
 

@@ -24,7 +24,7 @@ import (
 
 	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 )
 
 // hashed returns an entry of basic_auth_users.

@@ -8,9 +8,9 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/watch"
 )
 
 // adminDeps supplies the HTTP endpoints, which are already served during log recovery.

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/config"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/server"
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
 )
 
 const maxAdvertisedFileBytes = 64 << 10

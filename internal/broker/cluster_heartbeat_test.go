@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cluster/heartbeat"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/kv/kvtest"
 )
 
 func TestBrokerStopsWhenAnotherClusterTakesTheBucket(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote"
 	"kaasd/internal/txn"
 )

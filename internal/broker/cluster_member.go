@@ -15,9 +15,9 @@ import (
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
-	"kaasd/internal/object/retry"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/remote/garbage"
 	"kaasd/internal/txn"
 )

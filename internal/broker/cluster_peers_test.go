@@ -14,8 +14,8 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/config"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func TestWrongAddressesAreLoggedWithoutTraffic(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/fault"
 	"kaasd/internal/metadata"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/vfs"
 )
 

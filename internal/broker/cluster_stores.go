@@ -13,14 +13,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/config"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/etcd"
-	"kaasd/internal/object"
-	"kaasd/internal/object/retry"
-	"kaasd/internal/object/s3"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/etcd"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/retry"
+	"kaasd/internal/storage/object/s3"
 )
 
 const (

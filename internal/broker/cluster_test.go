@@ -18,9 +18,9 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/internal/storage/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/config"
-	"kaasd/internal/control"
 	"kaasd/internal/storage/backup"
+	"kaasd/internal/storage/control"
 )
 
 // EnableControl makes Run serve backups and the given operations on the control socket. It

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/config"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"

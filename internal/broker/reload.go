@@ -7,7 +7,7 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/credstore"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // watchedFile is a file, or a group of files, that the broker reloads when it changes.

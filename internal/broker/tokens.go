@@ -8,8 +8,8 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth"
-	"kaasd/internal/delegation"
 	"kaasd/internal/handlers"
+	"kaasd/internal/metadata/delegation"
 	"kaasd/internal/server"
 )
 

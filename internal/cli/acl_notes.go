@@ -14,9 +14,9 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // checkNew rejects a selection that cannot match on this broker, and notes where new ACLs do not

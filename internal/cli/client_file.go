@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/handover"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // clientFileFlags describe the client file that a command writes.

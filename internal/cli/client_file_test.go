@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/handover"
 )

@@ -14,12 +14,12 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
-	"kaasd/internal/object/retry"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/provision"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

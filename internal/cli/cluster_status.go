@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/duration"
 )
 
 // defaultStatusLogs is the number of logs in the table without --all or --search.

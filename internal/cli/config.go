@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
+	"kaasd/internal/input/bytesize"
 )
 
 func newConfig(a *app) *cobra.Command {

@@ -13,8 +13,8 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/control"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/storage/control"
 )
 
 type bundleCommand struct {

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // groupCommand implements group list, describe and delete.

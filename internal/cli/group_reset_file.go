@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/offsetfile"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // readFile returns the offsets in --from-file by group: of the group in args, or else of all.

@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/setup"
 	"kaasd/internal/config"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 func newInit(a *app) *cobra.Command {

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 )

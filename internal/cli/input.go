@@ -2,7 +2,7 @@ package cli
 
 import (
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // readInput reads and decodes a file, or stdin for "-". name is what errors call the input.

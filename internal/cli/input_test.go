@@ -111,7 +111,7 @@ func TestWrongKindOfFile(t *testing.T) {
 		"PEM":               "-----BEGIN PRIVATE KEY-----\nhunter2=\n-----END PRIVATE KEY-----\n",
 	}
 	for kind, name := range map[string]string{"JKS": "keystore.jks", "PKCS12": "keystore.p12"} {
-		data, err := os.ReadFile("../certificate/testdata/stores/" + name)
+		data, err := os.ReadFile("../auth/certificate/testdata/stores/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // newDocs returns the hidden command that generates reference pages for packages.

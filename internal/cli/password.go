@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // passwordFlags select the source of a new password. No flag takes the password

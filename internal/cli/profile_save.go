@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/profile"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // profileSave implements profile save.

@@ -3,8 +3,8 @@ package cli
 import (
 	"time"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/bytesize"
 )
 
 // progressLineInterval is the time between two lines of progress in a log.

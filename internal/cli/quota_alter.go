@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 const quotaKeysHelp = `

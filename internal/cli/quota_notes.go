@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant"

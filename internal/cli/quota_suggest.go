@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"kaasd/internal/admin"
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/usage"

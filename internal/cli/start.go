@@ -21,9 +21,9 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
-	"kaasd/internal/watch"
 )
 
 func newStart(a *app) *cobra.Command {

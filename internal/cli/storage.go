@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/storage/backup"
-	"kaasd/internal/textfile"
 )
 
 // localBroker holds the flags that select a broker on this host.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 )

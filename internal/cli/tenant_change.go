@@ -13,10 +13,10 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/tenantplan"
-	"kaasd/internal/textfile"
 )
 
 // tenantChange implements tenant create, set and apply.

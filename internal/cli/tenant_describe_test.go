@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/turns"
 )
 
 func TestRequestTimeKeepsItsFraction(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
-	"kaasd/internal/textfile"
 )
 
 func tenantKeyNames() (names []string) {

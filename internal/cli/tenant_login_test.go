@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate"
-	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/server"
 )

@@ -17,7 +17,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 )
 

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/configunit"
+	"kaasd/internal/input/configunit"
 )
 
 // topicCommand implements topic list, create and delete.

@@ -11,7 +11,7 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 type topicAlter struct {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/configunit"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/configunit"
 )
 
 // noteEffects says what the changes do to the records that the topic has. It omits a note whose

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/bytesize"
 )
 
 type topicDescribe struct {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/configunit"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/configunit"
+	"kaasd/internal/input/duration"
 )
 
 // withUnit returns the number that Kafka's tools show for a topic config or a setting, and what it means.

@@ -12,7 +12,7 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // group returns a command that only contains subcommands. Running it lists them

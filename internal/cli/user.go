@@ -16,9 +16,9 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/handover"
-	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 )
 
 func newUser(a *app) *cobra.Command {

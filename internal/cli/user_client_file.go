@@ -8,7 +8,7 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 )
 

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/duration"
 )
 
 const reloadPollInterval = 100 * time.Millisecond

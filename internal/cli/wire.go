@@ -10,8 +10,8 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/wire"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 type wireFlags struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // classify handles the entries that name no setting.

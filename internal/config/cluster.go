@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/object/s3/region"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object/s3/region"
 	"kaasd/internal/storage/remote"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/auth/oauth"
-	"kaasd/internal/certificate"
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/configunit"
+	"kaasd/internal/input/configunit"
 )
 
 // source is where an entry comes from, in ascending order of precedence.

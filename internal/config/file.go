@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 const maxFileBytes = 1 << 20

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"math"
 	"runtime/debug"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )

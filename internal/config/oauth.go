@@ -11,8 +11,8 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/server"
-	"kaasd/internal/textfile"
 )
 
 // oauthSettings returns the sasl.oauthbearer.* settings, which are stored in of(c).

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/server"
 )
 

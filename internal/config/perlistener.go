@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
 )

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"kaasd/internal/bytesize"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
 	"kaasd/internal/metadata"
 )
 

@@ -13,13 +13,13 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/auth/oauth"
-	"kaasd/internal/certificate"
 	"kaasd/internal/handlers"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
-	"kaasd/internal/textfile"
 )
 
 // Settings returns the broker-wide settings in documentation order.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"kaasd/internal/configunit"
+	"kaasd/internal/input/configunit"
 )
 
 func TestSizesAndTimesAcceptUnits(t *testing.T) {

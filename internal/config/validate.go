@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/credstore"
 	"kaasd/internal/server"
 )

@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // maxYAMLValues bounds the memory that reloading the file takes to 16 MiB.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // ACLVersion is the first file version in which users have ACLs. Releases that do not

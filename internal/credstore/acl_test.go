@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 const aclUsers = `"users":[

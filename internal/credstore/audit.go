@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 // auditChanges logs each difference between two snapshots. Changes to existing users come

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 func (fx *fixture) auditLines() (lines []string) {

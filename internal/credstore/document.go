@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // Document is a credentials file being edited. Edits preserve unknown fields, field

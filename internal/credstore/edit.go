@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // ErrProjected is returned by Edit for a file in a Kubernetes volume.

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 	"golang.org/x/text/encoding/unicode"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 func TestIgnoredQuotasAreLogged(t *testing.T) {

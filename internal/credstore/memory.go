@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // Estimated heap sizes in bytes. At the peak of a reload the process holds the

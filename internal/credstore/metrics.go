@@ -3,8 +3,8 @@ package credstore
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/metric"
-	"kaasd/internal/watch"
 )
 
 // otherAuthType is the label for all remaining values of authType, which bounds

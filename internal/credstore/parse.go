@@ -13,8 +13,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 // MaxSize is the file size limit in bytes.

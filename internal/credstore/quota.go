@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // quotaField maps a field under "quotas" to Kafka's quota key.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // reader walks the tokens of well-formed JSON and collects findings. It skips a value of

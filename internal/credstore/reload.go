@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 var errMissing = errors.New("the file is missing")

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // Options configures a Store.

@@ -5,8 +5,8 @@ import (
 	"crypto/subtle"
 	"fmt"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // The known values of authType. Users with another value keep their quotas but cannot

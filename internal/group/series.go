@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 )
 
 // abandonedAfter is the time without a commit after which the lag of an empty group no

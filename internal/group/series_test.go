@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 )
 
 func newSample(name string, members int, lag int64, lastCommit time.Time) sample {

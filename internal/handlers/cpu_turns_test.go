@@ -7,8 +7,8 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/turns"
 )
 
 func TestWhoseTurnsAConnectionTakes(t *testing.T) {

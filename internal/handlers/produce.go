@@ -6,12 +6,12 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
-	"kaasd/internal/turns"
 )
 
 // Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679, KIP-951): v3-13, flexible from v9,

@@ -3,8 +3,8 @@ package handlers
 import (
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/server"
-	"kaasd/internal/turns"
 )
 
 // Backlog is a store that bounds what each tenant has appended and is not yet durable. It is safe

@@ -7,7 +7,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // closedBacklog holds all requests until turn is closed.

@@ -8,7 +8,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // RemoteStore is the store of a cluster, whose commits wait for an upload.

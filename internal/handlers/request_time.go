@@ -5,8 +5,8 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/bucket"
-	"kaasd/internal/turns"
 )
 
 // request_percentage and a pool's request limit the time that the broker spends on a

@@ -10,12 +10,12 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/tenantplan"
-	"kaasd/internal/watch"
 )
 
 // This file stores what tenants.file declares, and describes the state of that file.

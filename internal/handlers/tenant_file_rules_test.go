@@ -16,12 +16,12 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
-	"kaasd/internal/watch"
 	"kaasd/test/soak"
 )
 

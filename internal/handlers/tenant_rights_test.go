@@ -12,9 +12,9 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/delegation"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metadata/delegation"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/tenant"
 )

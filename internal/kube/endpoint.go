@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 )
 
 // endpoint is where client files connect and whom they trust, in a form that is small enough to cache.

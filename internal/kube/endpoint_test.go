@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 )
 
 func TestStatusWarnsOfClientFilesThatMayNotWork(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 )
 

@@ -13,8 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/clientfile"
 )
 
 const (

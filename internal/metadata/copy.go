@@ -8,10 +8,10 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kv"
 	"kaasd/internal/metadata/sharedlog"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/statelog"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func (c testCluster) saved() *Image {

@@ -15,10 +15,10 @@ import (
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/limit"
 	"kaasd/internal/metadata/sharedlog"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 const (

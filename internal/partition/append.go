@@ -5,10 +5,10 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 // AppendOptions are the settings that a produced batch is validated against.

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/storage"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metric/series"
 )
 
 // recordBytes are the bytes that producers have appended and consumers have been sent.

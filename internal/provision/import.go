@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/segment"

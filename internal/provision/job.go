@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 const (

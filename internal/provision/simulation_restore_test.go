@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/cluster/heartbeat"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
 )
 
 // restorable is an etcd that a snapshot can replace while brokers use it.

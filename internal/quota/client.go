@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
 	holdings "kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for

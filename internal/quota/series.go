@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"sync"
 
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"

@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/server/mempool"
-	"kaasd/internal/turns"
 )
 
 // readBufferSize is small because every idle connection keeps a read buffer.

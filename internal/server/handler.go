@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // Handler creates a Session for each connection.

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/limit"
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 var (

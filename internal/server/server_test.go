@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // bytesPayload is an in-memory Payload.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // tenantHandler serves requests that consist of their tenant's name.

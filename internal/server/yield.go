@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // Unless tenants take turns, a connection yields the CPU after running this long: between

@@ -8,8 +8,8 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 // Store holds the partition logs of one broker. It is safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // Holding is what one piece of state holds. It is safe for concurrent use. A nil Holding

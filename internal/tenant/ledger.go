@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/limit"
-	"kaasd/internal/limit/series"
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
+	"kaasd/internal/metric/series"
 )
 
 // maxIdle bounds the users that hold nothing and are kept only for their counters.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/metric"
-	"kaasd/internal/turns"
+	"kaasd/internal/metric/series"
 )
 
 var (

@@ -3,7 +3,7 @@ package tenant
 import (
 	"strconv"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/kafka"
 )
 

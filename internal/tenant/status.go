@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // Status is a snapshot of one tenant on this broker.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/bytesize"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
 )
 
 // The ranges of a pool's values, in the policy file and in a stored tenant.

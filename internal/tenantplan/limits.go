@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/tenant"
 )

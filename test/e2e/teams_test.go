@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/client"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 	"kaasd/test/harness"
 	"kaasd/test/soak"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/test/harness"
 	"kaasd/test/soak"
 )

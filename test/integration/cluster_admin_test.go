@@ -15,10 +15,10 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 // createOn creates a topic with one partition for each of the given leaders.

@@ -17,7 +17,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/archive"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 // requireOverlap holds back the calls on segments until n are in flight.

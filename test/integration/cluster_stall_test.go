@@ -10,9 +10,9 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -11,9 +11,9 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/fault"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/internal/txn"
 )
 

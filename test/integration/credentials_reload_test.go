@@ -8,8 +8,8 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 var (

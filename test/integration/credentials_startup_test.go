@@ -10,8 +10,8 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 const mutationRateFile = `{"users":[{"username":"ANONYMOUS","authType":"tls","tlsCN":"a","quotas":{"controllerMutationRate":0.01}}]}`

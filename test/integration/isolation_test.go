@@ -16,9 +16,9 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
-	"kaasd/internal/watch"
 )
 
 // twoTenants is a single node or a cluster with two users. The tests make alice the

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/broker"
-	"kaasd/internal/certificate"
 )
 
 // tlsUser returns a credentials file entry for a user with a client certificate.

@@ -17,13 +17,13 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate"
 	"kaasd/internal/config"
 )
 
-const testStores = "../../internal/certificate/testdata/stores/"
+const testStores = "../../internal/auth/certificate/testdata/stores/"
 
 // Every password ends in "-secret".
 const secureProperties = `listeners=SASL_SSL://127.0.0.1:0

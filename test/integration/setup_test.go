@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 // withCredentials configures a credentials file with the given content.

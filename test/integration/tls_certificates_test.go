@@ -14,11 +14,11 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate"
-	"kaasd/internal/certificate/certificatetest"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // commonName sets a subject whose CN has the given ASN.1 tag. The value may be invalid

@@ -22,14 +22,14 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/auth"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/certificate"
-	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
-	"kaasd/internal/watch"
 )
 
 // testPKI is a CA for a broker and its clients, with a directory for the broker's TLS

@@ -18,11 +18,11 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/provision"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/test/released"
 	"kaasd/test/soak"
 )

@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 // namedClient returns a client that does not compress.

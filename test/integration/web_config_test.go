@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 // webConfig returns a web config file with the basic auth user "prom".

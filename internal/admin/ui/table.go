@@ -6,7 +6,7 @@ import (
 	"html/template"
 	"net/http"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 )

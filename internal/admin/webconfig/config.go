@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"kaasd/internal/certificate"
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 // config is the immutable, parsed content of a web config and the files it names.

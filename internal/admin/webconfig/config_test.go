@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 )
 
 func TestInvalidFiles(t *testing.T) {

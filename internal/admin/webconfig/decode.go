@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // validator checks a YAML tree against the type file. The YAML library's own

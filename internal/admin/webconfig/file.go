@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // file is the content of a web config, with the keys of exporter-toolkit. That library is

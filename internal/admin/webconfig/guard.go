@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate"
-	"kaasd/internal/watch"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/input/watch"
 )
 
 // Guard enforces the active web config. It is safe for concurrent use.

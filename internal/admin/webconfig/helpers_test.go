@@ -16,8 +16,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate/certificatetest"
-	"kaasd/internal/watch"
+	"kaasd/internal/auth/certificate/certificatetest"
+	"kaasd/internal/input/watch"
 )
 
 // hashed returns an entry of basic_auth_users.

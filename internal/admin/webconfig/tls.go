@@ -14,9 +14,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/certificate"
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 // tlsInputs are the certificates and key of tls_server_config.

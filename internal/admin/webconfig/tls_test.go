@@ -22,8 +22,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/certificate"
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/auth/certificate/certificatetest"
 )
 
 // serial returns the serial number of the certificate served on a new connection.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 const (

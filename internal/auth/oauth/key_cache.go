@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/metric"
-	"kaasd/internal/watch"
 )
 
 const (

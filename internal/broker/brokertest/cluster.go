@@ -15,10 +15,10 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 // Cluster is a set of brokers on in-memory stores. Call its methods from the test's

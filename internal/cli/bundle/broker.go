@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"kaasd/internal/config"
-	"kaasd/internal/control"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/storage/control"
 )
 
 // Operation names the broker's part of a bundle on the control socket. The command sends

@@ -25,7 +25,7 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/config"
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 )
 

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"kaasd/internal/certificate/certificatetest"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/auth/certificate/certificatetest"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 func TestLoginFileIsReadBack(t *testing.T) {

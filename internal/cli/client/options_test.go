@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/text/encoding/unicode"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/cli/exit"
 )
 
 const (
-	stores     = "../../certificate/testdata/stores/"
+	stores     = "../../auth/certificate/testdata/stores/"
 	useSSL     = "security.protocol=SSL\n"
 	useSCRAM   = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"
 	jaasPrefix = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required "

@@ -5,7 +5,7 @@ import (
 	"regexp"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 var (

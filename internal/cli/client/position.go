@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/duration"
+	"kaasd/internal/input/duration"
 )
 
 // Position is a pflag.Value for a place in each partition. The zero value is the start.

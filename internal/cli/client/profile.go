@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 )
 
 // Profile is a saved connection. Its file holds client properties that name their brokers,

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
+	"kaasd/internal/input/clientfile"
 )
 
 // Draft is a profile that is not saved yet. It has read each file of its options once, because

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 )
 
 func mustParseProfile(t *testing.T, dir, text string) *Profile {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 )
 
 // MaxFileSize limits properties files, key stores and password files.

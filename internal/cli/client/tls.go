@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/certificate"
-	"kaasd/internal/textfile"
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/input/textfile"
 )
 
 // tlsConfig applies the ssl.* properties. The format of a store is detected from

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // EntityTypes lists Kafka's entity types and client-id-prefix, in display order.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/kafka"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/bytesize"
 )
 
 // Result is the measurement for one user.

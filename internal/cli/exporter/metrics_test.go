@@ -14,8 +14,8 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/turns"
 )
 
 func scrape(e *Exporter) string {

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 )
 
 // The values of --client-format.

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // MaxSize is the size limit of a file in bytes.

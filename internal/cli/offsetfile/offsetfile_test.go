@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 var (

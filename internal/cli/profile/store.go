@@ -21,7 +21,7 @@ import (
 	"syscall"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // None is the reserved name that selects no profile.

@@ -22,7 +22,7 @@ import (
 
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // MaxSize is the size limit for a quota file, in bytes.

@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // parseYAML parses every document in text. Each has the structure of the JSON formats.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
 )
 
 const (

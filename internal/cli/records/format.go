@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/output"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 // anyPartition in a record's Partition leaves the choice to the partitioner.

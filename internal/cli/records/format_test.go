@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 func FuzzJSONRoundTrip(f *testing.F) {

@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
 	"kaasd/internal/config"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant/stored"
 )

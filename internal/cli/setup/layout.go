@@ -15,8 +15,8 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 // The beginnings of the configuration files of Write, deploy/package and deploy/image.

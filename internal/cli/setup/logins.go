@@ -9,11 +9,11 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/tenantadmin"
-	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
-	"kaasd/internal/textfile"
 )
 
 // TenantLogin is a client file that Write has written for a tenant's admin.

@@ -16,11 +16,11 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/clientfile"
 	"kaasd/internal/config"
+	"kaasd/internal/input/clientfile"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // Options are the flags of kaasd init.

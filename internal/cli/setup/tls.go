@@ -7,9 +7,9 @@ import (
 	"errors"
 	"time"
 
-	"kaasd/internal/certificate"
+	"kaasd/internal/auth/certificate"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/textfile"
+	"kaasd/internal/input/textfile"
 )
 
 const maxCertificateFile = 16 << 20

@@ -14,9 +14,9 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // Tenants holds stored tenants by name.

@@ -6,8 +6,8 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/handover"
-	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/clientfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenantplan"
-	"kaasd/internal/turns"
 )
 
 // Status is a tenant's status over all brokers. The fields of stored.Status say how they combine.

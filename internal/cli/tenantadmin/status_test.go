@@ -5,8 +5,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/turns"
 )
 
 func TestStatusCombinesBrokers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/cli/output"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/duration"
 )
 
 // Lines formats the problems and the tables that have rows, within width characters if possible.

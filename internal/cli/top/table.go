@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/duration"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
 )
 
 // A table lists its columns. Those in optional appear only if a row has a value.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"kaasd/internal/admin"
-	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/quota/report"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
-	"kaasd/internal/turns"
 )
 
 func TestUsageNamesTheLimitThatThrottles(t *testing.T) {

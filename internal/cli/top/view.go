@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/turns"
 )
 
 // Row is the usage of one quota key by an entity, a client or a shared limit.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/bytesize"
 	"kaasd/internal/codec/record"
+	"kaasd/internal/input/bytesize"
 )
 
 const unlimited = math.MaxInt64

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // pollInterval is the time between reads of the key, and between beats under load.

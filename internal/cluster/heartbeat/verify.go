@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 const recoverAdvice = "stop all brokers and run `kaasd cluster recover` on an empty etcd"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"kaasd/internal/cluster"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/test/soak"
 )
 

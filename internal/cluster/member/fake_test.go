@@ -15,12 +15,12 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 const lease = 6 * time.Second

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 // Serving reports whether the broker is registered and its lease cannot have expired.

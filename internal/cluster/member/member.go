@@ -14,7 +14,7 @@ import (
 
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 // retryDelay is the pause after a failed call to etcd.

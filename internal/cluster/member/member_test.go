@@ -8,11 +8,11 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 var even = counts{1: 2, 2: 2, 3: 2}

@@ -7,8 +7,8 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 )
 
 // Options configures a Member. All fields are required.

@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 // startTimeout limits how long a broker stays registered without starting to work.

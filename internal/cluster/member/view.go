@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 // view is a state with the slices that requests would otherwise allocate.

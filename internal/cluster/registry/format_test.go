@@ -10,7 +10,7 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 // Version 1, which every release must read.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const (

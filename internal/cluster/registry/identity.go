@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // identityName is both the key and the object that hold the Identity.

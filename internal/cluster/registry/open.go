@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // MismatchError means that the settings do not match what the stores hold. Retrying

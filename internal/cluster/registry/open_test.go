@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func must(t *testing.T, err error) {

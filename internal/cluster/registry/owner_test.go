@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/cluster"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 func TestFences(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const probePrefix = "probe/"

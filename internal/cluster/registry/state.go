@@ -11,7 +11,7 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 )
 
 const statePrefix = "member/"

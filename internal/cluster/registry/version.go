@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // VersionFor returns the version of a cluster whose metadata needs a data format. The first

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func registerRelease(t *testing.T, store kv.Store, id Identity, broker kafka.BrokerID, maxVersion int) kv.Lease {

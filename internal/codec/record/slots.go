@@ -1,6 +1,6 @@
 package record
 
-import "kaasd/internal/turns"
+import "kaasd/internal/limit/turns"
 
 // Waiter is the client whose batch may have to wait for a decoder. Its methods are called
 // only if it does.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 type testWaiter struct {

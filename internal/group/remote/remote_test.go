@@ -12,9 +12,9 @@ import (
 	"kaasd/internal/group"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/metadata"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func must(t *testing.T, err error) {

@@ -9,8 +9,8 @@ import (
 	"math"
 	"time"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // ErrConflict means that another entry was appended first. Nothing was written.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 // keptCopies leaves the operator an older copy if the newest is damaged.

@@ -5,8 +5,8 @@ import (
 	"encoding/hex"
 	"testing"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // Every release must read these bytes.

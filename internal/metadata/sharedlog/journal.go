@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 // snapshotSuffix ends the name of a journal object that begins with a snapshot.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 func (s stores) expectSaved(want string) {

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 // stores are the etcd and the bucket of a test.

@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 func TestStalledForCountsFromTheFirstUnreadableChange(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 )
 
 // readAhead is the number of entries that are read together with the head. It saves a

@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
-	"kaasd/internal/watch"
 )
 
 // maxAuditedPatterns bounds a list in an audit line.

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 func TestReloadAuditsEachChange(t *testing.T) {

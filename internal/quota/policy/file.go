@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 )
 
 // File is a policy file that is reloaded when it changes. It is safe for concurrent

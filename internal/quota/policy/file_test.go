@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/watch"
+	"kaasd/internal/input/watch"
 )
 
 func TestReloadStaysWithinMemoryLimit(t *testing.T) {

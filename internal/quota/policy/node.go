@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant"
-	"kaasd/internal/textfile"
 )
 
 // document collects the problems of one file.

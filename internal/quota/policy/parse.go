@@ -11,9 +11,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
-	"kaasd/internal/textfile"
 )
 
 // MaxFileSize is the size limit of a policy file in bytes.

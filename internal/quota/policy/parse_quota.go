@@ -3,8 +3,8 @@ package policy
 import (
 	"strings"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 // quota reads one entry of the quotas list.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/quota/model"
-	"kaasd/internal/textfile"
 )
 
 // maxBottlenecks bounds the result of Bottlenecks.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
 	"kaasd/internal/metric"
+	"kaasd/internal/metric/series"
 )
 
 // poolSeries decides which pools have their own series; see package series. Those that were

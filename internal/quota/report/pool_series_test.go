@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"kaasd/internal/limit/series"
 	"kaasd/internal/metric"
+	"kaasd/internal/metric/series"
 )
 
 // producedBytes returns kaasd_quota_shared_bytes_total for produce, by pool.

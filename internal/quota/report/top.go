@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )

@@ -3,9 +3,9 @@ package report
 import (
 	"strings"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
-	"kaasd/internal/turns"
 )
 
 // UsageFilter selects and orders clients for Usage.

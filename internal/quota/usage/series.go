@@ -2,7 +2,7 @@ package usage
 
 import (
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-	"kaasd/internal/turns"
 )
 
 // Key identifies a client.

@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/series"
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/input/bytesize"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

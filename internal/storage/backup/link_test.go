@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 	"kaasd/internal/storage/vfs"
 )
 

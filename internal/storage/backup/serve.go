@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 )
 
 // Operation names the backup on the control socket. The broker sends the entries of a

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

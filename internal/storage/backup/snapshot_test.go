@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

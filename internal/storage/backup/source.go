@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"kaasd/internal/control"
+	"kaasd/internal/storage/control"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )

@@ -3,7 +3,7 @@ package remote
 import (
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 const (

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/vfs"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/remote/wal"
 )

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/fatal"
-	"kaasd/internal/kv"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"

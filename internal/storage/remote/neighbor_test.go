@@ -17,11 +17,11 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
-	"kaasd/internal/turns"
 )
 
 // neighborLoad has busy tenants beside a quiet one, which sends a small record every 20 ms.

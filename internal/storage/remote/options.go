@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"kaasd/internal/kv"
 	"kaasd/internal/limit"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -10,12 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
 )
 

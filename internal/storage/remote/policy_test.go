@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/test/soak"
 )
 

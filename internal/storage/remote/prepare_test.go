@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/wal"
 )
 

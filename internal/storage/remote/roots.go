@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/wal"
 )
 

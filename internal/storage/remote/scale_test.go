@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/limit"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/test/soak"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/object/retry"
+	"kaasd/internal/storage/object/retry"
 )
 
 const scanInterval = 100 * time.Millisecond

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/kv"
 	"kaasd/internal/limit"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
 )

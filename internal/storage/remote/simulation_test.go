@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/test/soak"
 )
 

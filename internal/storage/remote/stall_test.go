@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
 )
 
 func TestStalledCommitsRejectAppends(t *testing.T) {

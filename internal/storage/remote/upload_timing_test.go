@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
-	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
+	"kaasd/internal/storage/object/retry"
 )
 
 // delayCalls delays the node's next bucket calls by first, and all later ones by rest.

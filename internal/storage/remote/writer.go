@@ -10,10 +10,10 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/object/retry"
+	"kaasd/internal/limit/turns"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
-	"kaasd/internal/turns"
 )
 
 const (

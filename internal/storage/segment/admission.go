@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"time"
 
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 // backlog counts what each tenant has appended and is not yet synced. It starts early writes, and

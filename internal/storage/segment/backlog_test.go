@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/turns"
 )
 
 func onEachDisk(t *testing.T, test func(d *slowStore, rate float64, partitions int32)) {

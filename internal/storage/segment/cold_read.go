@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 // contentionTime is how long fetches take turns after a write has waited for the disk. At other times

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
-	"kaasd/internal/turns"
 )
 
 const (

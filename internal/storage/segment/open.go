@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/turns"
 )
 
 // recoverThreads is the number of logs recovered in parallel. Each mostly waits for its sync.

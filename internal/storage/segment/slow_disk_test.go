@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/turns"
 )
 
 // slowDisk is a file system whose segments share one queue, in virtual time. It keeps only their sizes.

@@ -17,11 +17,11 @@ import (
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/turns"
 )
 
 var errStopped = kafka.Errorf(kafka.KafkaStorageError, "the broker is shutting down")

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/turns"
 )
 
 // syncJob describes the work of one sync. It is captured under Log.mu and runs without

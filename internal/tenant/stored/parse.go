@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/namespace"
-	"kaasd/internal/textfile"
 )
 
 // KeyError is the cause of an error from Invalid.

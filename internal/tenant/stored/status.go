@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/turns"
+	"kaasd/internal/limit/turns"
 )
 
 // maxStatusBytes bounds an encoded Status. A Kafka string holds math.MaxInt16 bytes.

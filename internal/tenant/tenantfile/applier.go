@@ -15,10 +15,10 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metric"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // How often pending changes are tried again.

@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/watch"
 )
 
 func must(t *testing.T, err error) {

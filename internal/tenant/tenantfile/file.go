@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // MaxSize limits the file of kaasd tenant apply.

@@ -10,10 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
-	"kaasd/internal/watch"
 )
 
 // maxSourceSize limits tenants.file. It is below MaxSize, because a broker reads it while it serves.

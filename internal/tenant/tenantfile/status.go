@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/watch"
 )
 
 // The read-only configs of a broker with a tenant file, returned only when asked for by name.

@@ -7,9 +7,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // maxWarnings bounds the warnings about one file.

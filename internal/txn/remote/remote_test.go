@@ -14,9 +14,9 @@ import (
 	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/peer/peertest"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/metadata"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/txn"
 )
 

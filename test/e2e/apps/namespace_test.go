@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/cli/client"
 	"kaasd/test/harness"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/crypto/bcrypt"
 
-	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/test/harness"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
+	"kaasd/internal/storage/fault"
 )
 
 func TestDeletionsKeepUpWithUploadsToASlowStore(t *testing.T) {

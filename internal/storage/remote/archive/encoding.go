@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const formatVersion = 1

@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object/objecttest"
-	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
 )
 
 const (

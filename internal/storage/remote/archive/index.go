@@ -9,8 +9,8 @@ import (
 	"unsafe"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
 )
 
 // blockBytes is the size limit of a block with several batches. It is part of the format.

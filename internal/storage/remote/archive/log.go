@@ -12,9 +12,9 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
-	"kaasd/internal/object"
-	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/remote/wal"
 )
 

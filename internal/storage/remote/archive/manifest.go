@@ -7,9 +7,9 @@ import (
 	"unique"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/object"
 )
 
 // State describes the archived part of a log. Its slices must not be modified.

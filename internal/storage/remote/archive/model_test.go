@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
-	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/test/soak"
 )
 

@@ -11,7 +11,7 @@ import (
 	"unique"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
 )
 
 func TestReadSelectsWholeBatchesWithinLimits(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/fault"
 )
 
 func wantError(t *testing.T, what string, got, want error) {

@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/limit"
-	"kaasd/internal/object"
-	"kaasd/internal/object/retry"
 	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/vfs"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object/objecttest"
-	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object/objecttest"
+	"kaasd/internal/storage/object/retry"
 )
 
 func TestStateSurvivesTakeover(t *testing.T) {

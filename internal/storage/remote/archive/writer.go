@@ -8,8 +8,8 @@ import (
 	"math"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/object"
 )
 
 // segmentWriter indexes batches that are stored locally and uploads them as a segment.

@@ -15,9 +15,9 @@ import (
 
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
 	"kaasd/internal/limit"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 )

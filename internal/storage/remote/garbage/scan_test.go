@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 )

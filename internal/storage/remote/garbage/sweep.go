@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"kaasd/internal/kv"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 )

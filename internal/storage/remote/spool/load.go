@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/vfs"
 )

@@ -10,7 +10,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 // blockBytes is the size that a block exceeds only if it has a single batch.

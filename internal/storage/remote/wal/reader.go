@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const (

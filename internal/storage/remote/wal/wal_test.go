@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 var (

@@ -18,10 +18,10 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/config"
-	"kaasd/internal/fault"
-	"kaasd/internal/kv/kvtest"
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/fault"
+	"kaasd/internal/storage/kv/kvtest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/vfs"
 )
 

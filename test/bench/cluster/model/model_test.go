@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
 )
 
 const samples = 200_000

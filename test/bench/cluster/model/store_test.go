@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 )
 
 const (

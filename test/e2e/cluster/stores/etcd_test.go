@@ -10,9 +10,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/etcd"
-	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/etcd"
+	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/test/harness"
 	"kaasd/test/soak"
 )

@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/kv/etcd"
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/kv/etcd"
 	"kaasd/test/harness"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/object"
-	"kaasd/internal/object/objecttest"
-	"kaasd/internal/object/s3"
+	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/object/objecttest"
+	"kaasd/internal/storage/object/s3"
 	"kaasd/test/harness"
 )
 

@@ -19,11 +19,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"kaasd/internal/auth/certificate"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/broker"
-	"kaasd/internal/certificate"
-	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/config"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/object"
 	"kaasd/test/harness"
 )
 
