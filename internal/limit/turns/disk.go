@@ -51,8 +51,10 @@ type Disk struct {
 type DiskSpeed struct {
 	Rate    float64 // bytes per second
 	Tenants float64 // Rate divided by the rate of the busiest tenant
+	Queue   int64   // bytes in progress that keep the disk busy; 0 until it has been measured
 	Step    int64   // bytes
 	Depth   int     // steps at once
+	Latency time.Duration
 }
 
 // diskSample adds up the steps that have ended since the last change of speed.
@@ -131,7 +133,8 @@ func (s Step) End(bytes int64) {
 	d.sample.bytes += bytes
 	d.sample.byTenant[s.tenant] += bytes
 	largeEnough := float64(d.sample.bytes) >= d.speed.Rate*sampleTime.Seconds()
-	if d.sample.steps >= usualDepth && (largeEnough || d.sample.busy >= sampleTime) {
+	complete := largeEnough || d.sample.busy >= sampleTime || d.isFirstSample()
+	if d.sample.steps >= usualDepth && complete {
 		d.applySample()
 	}
 	d.resize(now)
@@ -154,21 +157,27 @@ func (d *Disk) resize(now time.Time) {
 	}
 }
 
+// isFirstSample reports whether the slots do not allow for the disk's latency yet. They may then be
+// what limits the rate, so that sample is short, and cannot lower the estimate.
+func (d *Disk) isFirstSample() bool { return d.speed.Queue == 0 }
+
 // applySample updates the speed, and starts the next sample.
 func (d *Disk) applySample() {
 	s := d.sample
-	target := queueDelay
 	if n := len(d.latencies); n > 0 {
 		// Most errors are too high: an fsync or a readahead was in the queue.
-		target += 2 * slices.Sorted(slices.Values(d.latencies))[n/4]
+		d.speed.Latency = slices.Sorted(slices.Values(d.latencies))[n/4]
 	}
+	target := queueDelay + 2*d.speed.Latency
 
 	// A disk with little to do shows only that it is at least this fast.
 	saturated := s.waited || s.took/time.Duration(s.steps) > target
-	if rate := float64(s.bytes) / s.busy.Seconds(); saturated || rate > d.speed.Rate {
+	mayLower := saturated && !d.isFirstSample()
+	if rate := float64(s.bytes) / s.busy.Seconds(); mayLower || rate > d.speed.Rate {
 		d.speed.Rate = min(max(rate, d.speed.Rate/2), d.speed.Rate*2) // one stall or burst changes little
 	}
 	queue := d.speed.Rate * target.Seconds()
+	d.speed.Queue = int64(math.Ceil(queue))
 	filled := float64(s.bytes/s.steps) / float64(d.speed.Step) // below 1 if files have less than a step
 	d.speed.Step = min(max(int64(queue)/usualDepth/minStep*minStep, minStep), maxStep)
 	depth := math.Ceil(queue / (filled * float64(d.speed.Step)))

@@ -15,13 +15,18 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-func onEachDisk(t *testing.T, test func(d *slowStore, rate float64, partitions int32)) {
-	for rate, latency := range map[float64]time.Duration{60e6: 0, 1e9: 2 * time.Millisecond} {
-		for _, partitions := range []int32{1, 4, 32, 200} {
-			t.Run(fmt.Sprintf("%vMBps/%d", rate/1e6, partitions), func(t *testing.T) {
-				onSlowDisk(t, rate, latency, func(d *slowStore) { test(d, rate, partitions) })
-			})
-		}
+type diskTest func(d *slowStore, rate float64, partitions int32)
+
+func onEachDisk(t *testing.T, test diskTest) {
+	onDisk(t, 60e6, 0, test)
+	onDisk(t, 1e9, 2*time.Millisecond, test)
+}
+
+func onDisk(t *testing.T, rate float64, latency time.Duration, test diskTest) {
+	for _, partitions := range []int32{1, 4, 32, 200} {
+		t.Run(fmt.Sprintf("%vMBps/%v/%d", rate/1e6, latency, partitions), func(t *testing.T) {
+			onSlowDisk(t, rate, latency, func(d *slowStore) { test(d, rate, partitions) })
+		})
 	}
 }
 
@@ -39,13 +44,23 @@ func TestTenantThatOutrunsTheDiskSlowsOnlyItself(t *testing.T) {
 }
 
 func TestNobodyWaitsWhereTheDiskKeepsUp(t *testing.T) {
-	onEachDisk(t, func(d *slowStore, rate float64, partitions int32) {
+	test := func(d *slowStore, rate float64, partitions int32) {
 		large, small := d.busy("large", partitions, 0.6*rate), d.busy("small", 1, 0.15*rate)
-		d.watch(500*time.Millisecond, large)
-		d.between("ms of the longest wait while the disk is first measured", float64(large.ack.Load())/1e6, 0, 20)
-		large.waits.Store(0)
-		d.watch(4*time.Second, large, small)
+		d.watch(4500*time.Millisecond, large, small)
 		d.neverWaited(large, small)
+	}
+	onEachDisk(t, test)
+	onDisk(t, 200e6, 10*time.Millisecond, test)
+	onDisk(t, 1e9, 10*time.Millisecond, test)
+}
+
+// A log gets no early write during its sync, which is longest after a roll.
+func TestSyncKeepsUpOnADistantDisk(t *testing.T) {
+	onSlowDisk(t, 1e9, 10*time.Millisecond, func(d *slowStore) {
+		busy := d.busy("busy", 1, 750e6)
+		d.watch(10*time.Second, busy)
+		d.atMost("the oldest record", busy.age, 1250*time.Millisecond)
+		d.neverWaited(busy)
 	})
 }
 

@@ -118,9 +118,11 @@ func (l *Log) catchUp() {
 		l.writePass(l.store.backlog.mainWriter(l))
 		speed := l.store.turns.Speed()
 		little = speed.Step
-		// A short pass is mostly the disk's latency, so another one would leave just as much.
-		if queue := speed.Step * int64(speed.Depth); time.Since(passStart).Seconds()*speed.Rate < float64(queue) {
-			little = queue
+		// A short pass is mostly the disk's latency, so another one would leave just as much. Beside a
+		// producer at three quarters of the disk's rate, no pass gets shorter than four latencies.
+		short := speed.Step*int64(speed.Depth) + int64(3*speed.Latency.Seconds()*speed.Rate)
+		if time.Since(passStart).Seconds()*speed.Rate < float64(short) {
+			little = short
 		}
 	}
 }

@@ -334,7 +334,7 @@ func (r *recovery) skipLostOffsets() error {
 	base := max(r.end, m.end-math.MaxInt32)
 	if last := r.list[len(r.list)-1]; last.base < base { // restoreStart has left a segment
 		// It will lie below the recovery point, where a torn tail must not come back.
-		if err := last.sync(); err != nil {
+		if err := last.sync(writebackStep); err != nil {
 			return err
 		}
 		last.next.Store(base)
@@ -358,7 +358,7 @@ func (r *recovery) skipLostOffsets() error {
 	seg.size.Store(b.Size())
 	seg.next.Store(r.end)
 	r.st.producers.AllowResume(r.end)
-	return seg.sync() // the next checkpoint calls these offsets synced
+	return seg.sync(writebackStep) // the next checkpoint calls these offsets synced
 }
 
 // install publishes the recovered state to the log.

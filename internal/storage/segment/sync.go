@@ -139,7 +139,7 @@ func (l *Log) runJob(j syncJob) error {
 		}
 	}
 	if j.active != nil {
-		if err := j.active.sync(); err != nil {
+		if err := j.active.sync(l.syncStep()); err != nil {
 			return err
 		}
 	}
@@ -158,7 +158,7 @@ func (l *Log) runJob(j syncJob) error {
 // syncSealed syncs a sealed segment and writes its indexes and snapshot. It skips a
 // segment that retention has deleted.
 func (l *Log) syncSealed(s sealed) error {
-	err := s.seg.sync()
+	err := s.seg.sync(l.syncStep())
 	if err == nil {
 		err = l.saveIndex(s.seg, s.idx)
 	}
@@ -182,14 +182,14 @@ func (l *Log) saveIndex(seg *segment, idx *index) error {
 	return vfs.WriteFile(l.store.o.FS, seg.path+timeSuffix, times)
 }
 
-func (s *segment) sync() error {
+func (s *segment) sync(step int64) error {
 	file, err := s.acquire()
 	if err != nil {
 		return err
 	}
 	defer s.release()
 	if ranges, ok := file.(vfs.RangeWriter); ok {
-		if err := writeBack(ranges, s.writtenTo(), s.size.Load); err != nil {
+		if err := writeBack(ranges, s.writtenTo(), step, s.size.Load); err != nil {
 			return err
 		}
 	}

@@ -37,7 +37,7 @@ func TestWriteBack(t *testing.T) {
 		{"disk error", growingFile{size: 16 * step, err: syscall.EIO}, 1},
 	} {
 		f := &test.file
-		if err := writeBack(f, 0, func() int64 { return f.size }); !errors.Is(err, f.err) || f.written/step != test.steps {
+		if err := writeBack(f, 0, writebackStep, func() int64 { return f.size }); !errors.Is(err, f.err) || f.written/step != test.steps {
 			t.Errorf("%s: got %d steps and error %v, want %d and %v", test.name, f.written/step, err, test.steps, f.err)
 		}
 	}
