@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"net"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,13 +87,17 @@ func TestWaitingMembersReleaseFrames(t *testing.T) {
 // Large waiting fetches return early when other requests need their memory.
 func TestWaitingFetchesYieldMemory(t *testing.T) {
 	r := newFixture(t)
-	id := r.topic("orders", 2).ID
+	const partitions = 250_000 / fetchPartitionBytes // a waiting fetch keeps only their memory
+	id := r.topic("orders", partitions).ID
 	address := r.listen(1 << 20)
 	responded := make(chan error, 6)
 	for range cap(responded) {
 		req := fetchFrom("", id, 0, 0)
+		position := req.Topics[0].Partitions[0]
+		for position.Partition = 2; position.Partition < partitions; position.Partition++ {
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, position)
+		}
 		req.MaxWaitMs, req.MinBytes, req.SessionEpoch = math.MaxInt32, 1, -1
-		req.RackID = strings.Repeat("x", 30_000)
 		for range 12_000 {
 			req.ForgottenTopicsData = append(req.ForgottenTopicsData, message.FetchForgottenTopic{})
 		}
