@@ -37,7 +37,7 @@ func TestTeamsShareATopic(t *testing.T) {
 	web.must("topic create events")
 	web.must("topic produce events")
 	ads.want("topic consume clicks --group g", "record")
-	ads.want("tenant set ads --imports clicks=web.other", `web\.other instead of web\.events \(restart`)
+	ads.want("tenant set ads --imports clicks=web.other", `web\.other instead of web\.events \(stop its consumers first`)
 
 	b.want("tenant delete ads --delete-data --yes", `acl +allow User:ads .*web\.events`)
 	web.want("topic consume events", "record")
