@@ -69,6 +69,7 @@ func TestPowerCutsWithFileSystemOptions(t *testing.T) {
 		{Kind: "ext4", Mount: "data=journal"}:                        false,
 		{Kind: "ext4", Mount: "data=writeback,journal_async_commit"}: true,
 		{Kind: "ext4", Mount: "nodelalloc,dioread_lock,lazytime"}:    true,
+		{Kind: "ext4", Mount: "lazytime"}:                            true,
 		{Kind: "ext4", Mkfs: "-O inline_data,bigalloc -I 1024"}:      true,
 		{Kind: "xfs", Mount: "lazytime,noatime,logbsize=256k"}:       true,
 	} {
