@@ -54,6 +54,31 @@ func testREADME(t *testing.T) {
 	}
 }
 
+// An ordinary user starts the container, and root saves and restores it.
+func testRestoreOfREADME(t *testing.T) {
+	c := newCheckout(t)
+	removeAfter(t, "kaasd")
+	recipe := func(text string) string {
+		return strings.ReplaceAll(steps(t, "docs/backup.md", text), "/mnt/backups", c.dir)
+	}
+	readme := "id() { echo 1000; }\n" + steps(t, "README.md", "docker run ")
+	c.run("docker volume rm -f kaasd-records; install -d -o 1000 -g 1000 users")
+	c.run(readme)
+	const read = "kaasd topic consume orders --command-config alice.properties >records; wc -l <records; sort records | cksum"
+	want := c.run("cp users/alice.properties .\n" + read)
+	if strings.HasPrefix(want, "0\n") {
+		t.Fatal("the topic has no records")
+	}
+
+	c.run(recipe("backup /saved/data"))
+	c.run("docker rm -f kaasd; docker volume rm kaasd-records; rm -r users")
+	c.run(recipe("--data-dir /saved/data"))
+	start, _, _ := strings.Cut(readme, "docker exec")
+	c.run(start)
+	awaitReady(t, "kaasd")
+	equal(t, "count and checksum of the records", c.run(read), want)
+}
+
 func testFileMountedAlone(t *testing.T) {
 	c := newCheckout(t)
 	removeAfter(t, "alone")

@@ -49,6 +49,7 @@ func TestDockerTeams(t *testing.T) {
 	run(t, "make", "image")
 	loadServiceImages(t, "deploy/compose/teams.yaml")
 	t.Run("README", testREADME)
+	t.Run("README restored", testRestoreOfREADME)
 	t.Run("file mounted alone", testFileMountedAlone)
 	t.Run("tenant file", testTenantFile)
 	t.Run("lifetime", func(t *testing.T) { testComposeLifetime(t, e) })
