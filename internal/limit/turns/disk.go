@@ -44,6 +44,7 @@ type Disk struct {
 	changed   time.Time       // when running last did
 	latencies []time.Duration // the last keptLatencies
 	probed    time.Time       // when a step last found the disk idle
+	probing   bool            // no step has ended since then
 	sample    diskSample
 }
 
@@ -106,6 +107,7 @@ func (d *Disk) Begin(tenant any) Step {
 	d.sample.waited = d.sample.waited || turn != nil
 	if step.Alone {
 		d.probed = step.start
+		d.probing = true
 	}
 	d.resize(step.start)
 	return step
@@ -120,10 +122,14 @@ func (s Step) End(bytes int64) {
 	now := time.Now()
 	d.addRunning(-1, now)
 	took := now.Sub(s.start)
+	// A later step can overtake the one that found the disk idle. That wait would count as latency,
+	// and lengthen the queue, so the first step to end is measured.
+	isProbe := d.probing
+	d.probing = false
 	if bytes == 0 || float64(bytes) > cacheRate*took.Seconds() {
 		return
 	}
-	if s.Alone {
+	if isProbe {
 		transfer := time.Duration(float64(bytes) / d.speed.Rate * float64(time.Second))
 		d.latencies = append(d.latencies, min(max(took-transfer, 0), maxLatency))
 		d.latencies = slices.Delete(d.latencies, 0, max(len(d.latencies)-keptLatencies, 0))
