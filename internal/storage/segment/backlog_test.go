@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 type diskTest func(d *slowStore, rate float64, partitions int32)
@@ -31,6 +32,7 @@ func onDisk(t *testing.T, rate float64, latency time.Duration, test diskTest) {
 }
 
 func TestTenantThatOutrunsTheDiskSlowsOnlyItself(t *testing.T) {
+	soak.RacedInSoak(t)
 	onEachDisk(t, func(d *slowStore, rate float64, partitions int32) {
 		busy := d.busy("busy", partitions, 3*rate)
 		quiet, durable := d.quiet("quiet", storage.FlushInterval), d.quiet("durable", storage.FlushAlways)
@@ -44,6 +46,7 @@ func TestTenantThatOutrunsTheDiskSlowsOnlyItself(t *testing.T) {
 }
 
 func TestNobodyWaitsWhereTheDiskKeepsUp(t *testing.T) {
+	soak.RacedInSoak(t)
 	test := func(d *slowStore, rate float64, partitions int32) {
 		large, small := d.busy("large", partitions, 0.6*rate), d.busy("small", 1, 0.15*rate)
 		d.watch(4500*time.Millisecond, large, small)
@@ -326,6 +329,8 @@ func TestChangingClientIDsShareABacklog(t *testing.T) {
 		}
 		turn, _ := d.AdmitProduce(turns.Tenant{User: "ANONYMOUS", ClientID: "new"}, 1)
 		synctest.Wait()
+		d.backlog.mu.Lock()
+		defer d.backlog.mu.Unlock()
 		if got := len(d.backlog.accounts); got != maxRuns+1 || turn == nil {
 			d.t.Errorf("got %d accounts and turn %v, want %d and a wait", got, turn, maxRuns+1)
 		}
