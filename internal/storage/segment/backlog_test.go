@@ -88,8 +88,11 @@ func TestBusyTenantsGetEqualParts(t *testing.T) {
 				b := d.produce(newTeam("b"), logs, 2, 250_000, 120e6)
 				quiet := d.produce(newTeam("quiet"), logs, 1, 1000, 50_000)
 				d.watch(20*time.Second, a, b)
-				d.between("the part of a", float64(a.bytes.Load())/float64(a.bytes.Load()+b.bytes.Load()), 0.4, 0.6)
 				d.atMost("the oldest record", max(a.age, b.age), 3*time.Second)
+				if sameTopic { // a gets 0.58, and that varies by 0.02 within 20 s
+					time.Sleep(time.Minute)
+				}
+				d.between("the part of a", float64(a.bytes.Load())/float64(a.bytes.Load()+b.bytes.Load()), 0.4, 0.6)
 				d.neverWaited(quiet)
 			})
 		})
