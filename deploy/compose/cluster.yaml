@@ -14,7 +14,7 @@ x-broker: &broker
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   volumes:
-    - ./cluster:/etc/kaasd/cluster:ro
+    - ./cluster-s3-credentials:/run/s3-credentials:ro # after you replace this file, restart the brokers
   environment:
     KAASD_LISTENERS: INTERNAL://:9092,HOST://:9093
     KAASD_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,HOST:PLAINTEXT
@@ -25,7 +25,7 @@ x-broker: &broker
     KAASD_CLUSTER_ETCD_ENDPOINTS: http://etcd:2379
     KAASD_CLUSTER_S3_ENDPOINT: http://minio:9000
     KAASD_CLUSTER_S3_BUCKET: kaasd
-    KAASD_CLUSTER_S3_CREDENTIALS_FILE: /etc/kaasd/cluster/s3-credentials
+    KAASD_CLUSTER_S3_CREDENTIALS_FILE: /run/s3-credentials
 
 services:
   kaasd-1:

@@ -140,7 +140,7 @@ func testComposeWithBucket(t *testing.T) {
 	}
 	startDaemon(t, minio, "API:")
 	c.await("", "curl -fsS --noproxy '*' "+storeAddress+"/minio/health/cluster")
-	c.run("cp deploy/compose/cluster/s3-credentials credentials")
+	c.run("cp deploy/compose/cluster-s3-credentials credentials")
 
 	start := strings.SplitAfterN(steps(t, "docs/cluster.md", "teams-bucket.yaml"), "\n", 3)
 	c.run(start[0] + start[1])
