@@ -14,17 +14,21 @@ const (
 	// not depend on early writes, which some file systems ignore and some disks only cache.
 	maxLateBacklog = 16 << 20
 
+	// assumedWriters is how many tenants may be filling the memory before any has started a write.
+	assumedWriters = 8
+
 	// minSlack keeps a short flush interval from holding back producers on a disk that keeps up.
 	minSlack = 250 * time.Millisecond
 
-	// reserveTime is how long a request keeps its room after its wait. A slow sender then loses it.
+	// reserveTime is how long a request keeps its reservation after its wait. A slow sender then loses it.
 	reserveTime = 250 * time.Millisecond
 )
 
 // backlogLimits are the current bounds of each account.
 type backlogLimits struct {
 	turns.DiskSpeed
-	unwritten int64         // bytes
+	unwritten int64         // bytes from which its producers wait
+	early     int64         // bytes from which even its small runs are written early
 	late      time.Duration // the age of a batch whose sync is late
 }
 
@@ -33,9 +37,20 @@ func (b *backlog) limits() backlogLimits {
 	o := &b.store.o
 	speed := b.store.turns.Speed()
 	ofDisk := speed.Rate / max(speed.Tenants, float64(b.held)) * o.slack().Seconds()
-	ofMemory := o.MaxUnwrittenBytes / int64(max(b.writing, b.held, 1))
-	each := int64(min(ofDisk, float64(ofMemory)))
-	return backlogLimits{DiskSpeed: speed, unwritten: max(each, minBacklog), late: o.lateAfter()}
+	among := func(tenants int) int64 {
+		ofMemory := o.MaxUnwrittenBytes / int64(tenants)
+		return max(int64(min(ofDisk, float64(ofMemory))), minBacklog)
+	}
+	each := among(max(b.writing, b.held, 1))
+	limits := backlogLimits{DiskSpeed: speed, unwritten: each, early: each / 2, late: o.lateAfter()}
+	if b.held == 0 && b.unwritten < o.MaxUnwrittenBytes {
+		// Dividing memory that is not scarce would stop a tenant whenever another one starts a write.
+		limits.unwritten = among(1)
+		if b.unwritten >= o.MaxUnwrittenBytes/2 {
+			limits.early = min(each, among(assumedWriters)) / 2
+		}
+	}
+	return limits
 }
 
 func (o *Options) slack() time.Duration { return max(o.FlushInterval/2, minSlack) }
@@ -103,7 +118,7 @@ func (b *backlog) setHeld(a *account, held bool) {
 	a.held = held
 }
 
-// admitWaiting ends the wait of as many requests as there is room for. The caller holds mu.
+// admitWaiting ends the wait of as many requests as the limits allow. The caller holds mu.
 func (b *backlog) admitWaiting(a *account, limits backlogLimits) {
 	for a.waiting.Len() > 0 && !a.isAhead(limits) {
 		r := a.waiting.Remove(a.waiting.Front()).(*heldRequest)
@@ -114,7 +129,7 @@ func (b *backlog) admitWaiting(a *account, limits backlogLimits) {
 	}
 }
 
-// release gives up the place or the room of r. It may be called repeatedly.
+// release gives up the place or the reservation of r. It may be called repeatedly.
 func (b *backlog) release(r *heldRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

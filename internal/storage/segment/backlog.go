@@ -17,10 +17,11 @@ import (
 type backlog struct {
 	store *Store
 
-	mu       sync.Mutex
-	accounts map[turns.Tenant]*account // those with runs or requests; the zero Tenant never waits
-	writing  int                       // accounts with early writes in progress
-	held     int                       // accounts with held set
+	mu        sync.Mutex
+	accounts  map[turns.Tenant]*account // those with runs or requests; the zero Tenant never waits
+	writing   int                       // accounts with early writes in progress
+	held      int                       // accounts with held set
+	unwritten int64                     // the sum of all accounts
 }
 
 // account is the backlog of one tenant.
@@ -109,6 +110,7 @@ func otherClientIDs(writer turns.Tenant) turns.Tenant {
 func (r *run) addUnwritten(bytes int64) {
 	r.unwritten += bytes
 	r.account.unwritten += bytes
+	r.log.store.backlog.unwritten += bytes
 	if r.unwritten == 0 {
 		r.withdraw()
 	}

@@ -57,6 +57,22 @@ func TestNobodyWaitsWhereTheDiskKeepsUp(t *testing.T) {
 	onDisk(t, 1e9, 10*time.Millisecond, test)
 }
 
+func TestNobodyWaitsOnAFastDiskInASmallContainer(t *testing.T) {
+	soak.RacedInSoak(t)
+	for _, rates := range [][]float64{{600e6, 150e6}, {200e6, 200e6, 200e6, 100e6, 50e6}} {
+		for _, partitions := range []int32{1, 32, 200} {
+			onSlowDisk(t, 1e9, 2*time.Millisecond, func(d *slowStore) {
+				var teams []*team
+				for i, rate := range rates {
+					teams = append(teams, d.busy(fmt.Sprintf("team-%d-of-%d-on-%d", i, len(rates), partitions), partitions, rate))
+				}
+				d.watch(3*time.Second, teams...)
+				d.neverWaited(teams...)
+			}, func(o *Options) { o.MaxUnwrittenBytes = MaxUnwritten(1 << 30) })
+		}
+	}
+}
+
 // A log gets no early write during its sync, which is longest after a roll.
 func TestSyncKeepsUpOnADistantDisk(t *testing.T) {
 	onSlowDisk(t, 1e9, 10*time.Millisecond, func(d *slowStore) {
@@ -317,9 +333,9 @@ func TestWaitsEndIfNoSyncWillCome(t *testing.T) {
 			}
 			check("before", false, false)
 			change(l)
-			check("with room for one", true, false)
+			check("with capacity for one", true, false)
 			time.Sleep(reserveTime)
-			check("after the first has not used its room", true, true)
+			check("after the first has not used its reservation", true, true)
 		}, func(o *Options) { o.MaxUnwrittenBytes = 8 << 20 })
 	}
 }

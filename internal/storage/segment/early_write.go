@@ -16,7 +16,7 @@ const earlySteps = 4
 
 func (r *run) isLarge(limits backlogLimits) bool { return r.unwritten >= earlySteps*limits.Step }
 
-func (a *account) isHalfFull(limits backlogLimits) bool { return a.unwritten >= limits.unwritten/2 }
+func (a *account) isHalfFull(limits backlogLimits) bool { return a.unwritten >= limits.early }
 
 // offer queues the run for an early write, unless its log is about to be written anyway.
 func (r *run) offer(limits backlogLimits) {

@@ -132,6 +132,9 @@ func onSlowDisk(t *testing.T, rate float64, latency time.Duration, test func(*sl
 		if n, age := len(d.backlog.accounts), d.backlog.age(); n != 0 || age != 0 || d.backlog.writing+d.backlog.held != 0 {
 			t.Errorf("the idle store has %d accounts and a record of age %v, want none", n, age)
 		}
+		if d.backlog.unwritten != 0 {
+			t.Errorf("the idle store has %d unwritten bytes, want 0", d.backlog.unwritten)
+		}
 	})
 }
 
