@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -170,13 +169,12 @@ func (c *call) tenantFileConfig(key string) []metadata.Entry {
 	switch t := c.image.Tenants().Get(name); {
 	case key == tenantfile.StatusConfig:
 		v.Text = c.h.TenantFile.Status().Encode()
-	case t != nil && last == tenantfile.DifferencesKey:
+	case t != nil && (last == tenantfile.DifferencesKey || last == tenantfile.KeptKey):
 		differences, isDeclared := c.h.TenantFile.Differences(t)
 		if !isDeclared {
 			return nil
 		}
-		text, _ := json.Marshal(differences) // cannot fail for strings
-		v.Text = string(text)
+		v.Text = tenantfile.EncodeDifferences(last, differences)
 	default:
 		return nil
 	}

@@ -3,7 +3,6 @@ package tenantadmin
 import (
 	"context"
 	"encoding/json"
-	"slices"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/tenant/stored"
@@ -30,28 +29,28 @@ type FileComparison struct {
 func CompareWithFile(ctx context.Context, c *client.Cluster, tenants ...string) (map[string]*FileComparison, error) {
 	var names []string
 	for _, tenant := range tenants {
-		names = append(names, stored.ConfigName(tenant, tenantfile.DifferencesKey))
+		names = append(names, stored.ConfigName(tenant, tenantfile.DifferencesKey), stored.ConfigName(tenant, tenantfile.KeptKey))
 	}
 	configs, err := c.ClusterConfigs(ctx, names...)
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]*FileComparison{}
-	for i, name := range names {
-		if configs[name] == nil {
+	for _, tenant := range tenants {
+		differences := configs[stored.ConfigName(tenant, tenantfile.DifferencesKey)]
+		if differences == nil {
 			continue
 		}
 		f := &FileComparison{}
-		if err := json.Unmarshal([]byte(*configs[name]), &f.Differences); err != nil {
+		if err := json.Unmarshal([]byte(*differences), &f.Differences); err != nil {
 			return nil, err
 		}
-		for _, d := range f.Differences {
-			if d.Kept {
-				f.Kept = append(f.Kept, d.Key)
+		if kept := configs[stored.ConfigName(tenant, tenantfile.KeptKey)]; kept != nil { // 0.5.0 lacks it
+			if err := json.Unmarshal([]byte(*kept), &f.Kept); err != nil {
+				return nil, err
 			}
 		}
-		f.Differences = slices.DeleteFunc(f.Differences, func(d tenantfile.Difference) bool { return d.Kept })
-		all[tenants[i]] = f
+		all[tenant] = f
 	}
 	return all, nil
 }

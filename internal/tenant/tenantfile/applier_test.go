@@ -292,9 +292,15 @@ func TestOmittedKeysOfTheTeamStay(t *testing.T) {
 	f.declare("name: a")
 	f.want("a", "protected", "orders")
 	f.want("a", "restricted", "a.reader")
-	want := []Difference{{Key: "restricted", Kept: true}, {Key: "protected", Kept: true}}
-	if got, _ := f.Differences(f.tenants.Get("a")); !slices.Equal(got, want) {
-		t.Errorf("got the differences %v, want %v", got, want)
+	f.set("a", "max_groups", "5")
+	differences, _ := f.Differences(f.tenants.Get("a"))
+	for key, want := range map[string]string{
+		"file":      `[{"key":"max_groups","in_file":""}]`, // as in 0.5.0
+		"file_kept": `["restricted","protected"]`,
+	} {
+		if got := EncodeDifferences(key, differences); got != want {
+			t.Errorf("%s: got %s, want %s", key, got, want)
+		}
 	}
 	f.declare("name: a, restricted: []")
 	f.want("a", "restricted", "")

@@ -1,6 +1,7 @@
 package tenantfile
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,9 @@ const (
 	StatusConfig = stored.ConfigPrefix + "tenants.file"
 	// DifferencesKey is a key of each tenant that the file declares. Its value is a list of Difference.
 	DifferencesKey = "file"
+	// KeptKey is another such key. Its value lists the names of the differences that have Kept set.
+	// Programs take any item under DifferencesKey for drift, so those are not there.
+	KeptKey = "file_kept"
 )
 
 // Cause is why a change is pending.
@@ -83,7 +87,7 @@ type Difference struct {
 	Key    string `json:"key"`
 	InFile string `json:"in_file"` // empty if the file does not set it
 	// Kept is set for a key that stays if the file omits it, also with kaasd tenant apply.
-	Kept bool `json:"kept,omitempty"`
+	Kept bool `json:"-"`
 }
 
 // Differences compares a stored tenant with its entry, if the file declares it. The Applier may be nil.
@@ -104,6 +108,21 @@ func (a *Applier) Differences(t *stored.Tenant) (differences []Difference, isDec
 		}
 	}
 	return differences, true
+}
+
+// EncodeDifferences returns the value of DifferencesKey or KeptKey.
+func EncodeDifferences(key string, differences []Difference) string {
+	items := []any{}
+	for _, d := range differences {
+		switch {
+		case key == KeptKey && d.Kept:
+			items = append(items, d.Key)
+		case key == DifferencesKey && !d.Kept:
+			items = append(items, d)
+		}
+	}
+	text, _ := json.Marshal(items) // cannot fail for strings
+	return string(text)
 }
 
 // shorten bounds a text so that a few of them fit into a Kafka string, even if JSON escapes every byte.
