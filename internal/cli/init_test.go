@@ -240,6 +240,7 @@ func TestInitComparesFlagsWithTheValuesOfAnEditedFile(t *testing.T) {
 		{listener, "listeners: SASL_SSL://:9094,SASL_PLAINTEXT://:9092" + certificate, "", ""},
 		{listener, "listeners: IN://:9092\nlistener.security.protocol.map: IN:SASL_PLAINTEXT", "", ""},
 		{listener, listener + "\nadvertised.listeners: 'SASL_PLAINTEXT://a:9092'", "--advertise a", ""},
+		{listener, "listeners: SASL_PLAINTEXT://:09092", "--listen :09092", ""},
 		{"/data\n", "/data/\n", "--data-dir " + dir + "/data", ""},
 		{listener, listener + "\nadvertised.listeners: SASL_PLAINTEXT://a:9092", "--advertise b", "in advertised.listeners"},
 		{listener, "listeners: PLAINTEXT://:9092", "", "in listeners"},

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
@@ -74,7 +75,8 @@ func sameAddress(a, b string) bool {
 	hostA, portA, _ := splitAddress(a)
 	hostB, portB, _ := splitAddress(b)
 	bothWildcards := config.IsWildcard(hostA) && config.IsWildcard(hostB)
-	return portA == portB && (hostA == hostB || bothWildcards)
+	samePort := strings.TrimLeft(portA, "0") == strings.TrimLeft(portB, "0")
+	return samePort && (hostA == hostB || bothWildcards)
 }
 
 func advertisedAddress(l server.Listener) string {
