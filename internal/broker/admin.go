@@ -50,15 +50,16 @@ func (b *Broker) alive() error {
 }
 
 func (b *Broker) checks() []admin.Check {
-	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck()}
-	all = append(all, b.fileChecks()...)
+	// The order is released: the credentials come fourth, and the other files last.
+	files := b.fileChecks()
+	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck(), files[0]}
 	if b.cfg.Cluster.Enabled() {
 		all = append(all, b.clusterCheck())
 	}
 	if len(b.validators) > 0 {
 		all = append(all, b.oauthCheck())
 	}
-	return all
+	return append(all, files[1:]...)
 }
 
 // storageCheck fails if storage needs a restart. A full disk and stalled commits are only

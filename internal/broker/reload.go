@@ -16,7 +16,7 @@ type watchedFile struct {
 	reload func(watch.Trigger) watch.Result
 	// run watches the file. It is nil if a component with its own place in the shutdown does that.
 	run func(context.Context) error
-	// problem says why the file is not in force, or returns "". Probes show it without a login.
+	// problem says why the file is not active, or returns "". Probes show it without a login.
 	problem func() string
 }
 
