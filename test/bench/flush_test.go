@@ -31,7 +31,7 @@ type flushLoad struct {
 	neighbor   bool // another program writes heavily to the file system
 }
 
-// BenchmarkFlush compares the cost of durability with that of release 0.3.0. Each broker has a
+// BenchmarkFlush compares shared flushes with an fsync for each partition. Each broker has a
 // loop-mounted file system of its own, so it needs root. The CPU time is the whole machine's,
 // because kernel threads do much of the work.
 func BenchmarkFlush(b *testing.B) {
@@ -42,7 +42,6 @@ func BenchmarkFlush(b *testing.B) {
 				flushLoad{"interval", partitions, time.Second, neighbor}, flushLoad{"always", partitions, time.Second / 2, neighbor})
 		}
 	}
-	current, released := harness.Binary(b), harness.Release(b, harness.Releases["0.3.0"])
 	for _, kind := range []string{"ext4", "xfs"} {
 		for _, load := range loads {
 			name := fmt.Sprintf("%s/%s-%d", kind, load.flush, load.partitions)
@@ -50,16 +49,16 @@ func BenchmarkFlush(b *testing.B) {
 				name += "-neighbor"
 			}
 			b.Run(name, func(b *testing.B) {
-				compareFlushes(b, startFlushNode(b, released, kind, load), startFlushNode(b, current, kind, load))
+				compareFlushes(b, startFlushNode(b, kind, load, "--log-flush-shared=false"), startFlushNode(b, kind, load))
 			})
 		}
 	}
 }
 
 // compareFlushes reports the medians of both brokers, and their ratios.
-func compareFlushes(b *testing.B, released, current *flushNode) {
-	results := map[*flushNode]map[string][]float64{released: {}, current: {}}
-	order := []*flushNode{released, current}
+func compareFlushes(b *testing.B, separate, sharing *flushNode) {
+	results := map[*flushNode]map[string][]float64{separate: {}, sharing: {}}
+	order := []*flushNode{separate, sharing}
 	for b.Loop() {
 		for _, n := range order {
 			for unit, value := range n.round() {
@@ -69,20 +68,20 @@ func compareFlushes(b *testing.B, released, current *flushNode) {
 		slices.Reverse(order)
 	}
 	b.ReportMetric(0, "ns/op")
-	for unit := range results[current] {
-		before, now := median(results[released][unit]), median(results[current][unit])
-		b.ReportMetric(before, unit+"-0.3.0")
-		b.ReportMetric(now, unit+"-now")
-		b.ReportMetric(now/before, unit+"-ratio")
+	for unit := range results[sharing] {
+		own, shared := median(results[separate][unit]), median(results[sharing][unit])
+		b.ReportMetric(own, unit+"-own")
+		b.ReportMetric(shared, unit+"-shared")
+		b.ReportMetric(shared/own, unit+"-ratio")
 	}
-	syncs := current.Metrics(b)
+	syncs := sharing.Metrics(b)
 	shared, own := syncs[`kaasd_storage_syncs_total{flush="shared"}`], syncs[`kaasd_storage_syncs_total{flush="own"}`]
 	b.ReportMetric(shared/(shared+own), "shared/sync")
 }
 
 // thinTraffic is the dimension of BenchmarkGrowth for 1,000 records per second over n partitions.
 func (g *growth) thinTraffic() {
-	n := startFlushNode(g.b, harness.Binary(g.b), "ext4", flushLoad{flush: "interval", partitions: g.n, duration: 3 * time.Second})
+	n := startFlushNode(g.b, "ext4", flushLoad{flush: "interval", partitions: g.n, duration: 3 * time.Second})
 	g.broker = n.Broker
 	for unit, value := range n.round() {
 		g.record(unit, value)
@@ -107,10 +106,10 @@ type flushNode struct {
 
 var flushBatch = record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, 100)).Batch()
 
-func startFlushNode(b *testing.B, binary, kind string, load flushLoad) *flushNode {
+func startFlushNode(b *testing.B, kind string, load flushLoad, flags ...string) *flushNode {
 	n := &flushNode{flushLoad: load, b: b, volume: harness.MountVolume(b, kind)}
-	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"),
-		"--log-flush", load.flush, "--memory-limit", "4GiB", "--shutdown-timeout", "5m")
+	flags = append(flags, "--log-flush", load.flush, "--memory-limit", "4GiB", "--shutdown-timeout", "5m")
+	n.Broker = harness.NewBroker(harness.Binary(b), filepath.Join(n.volume.Dir, "data"), flags...)
 	check(b, n.Start())
 	b.Cleanup(func() { n.Kill() })
 	harness.CreateTopic(b, []string{n.Address}, "topic", int32(load.partitions), nil)

@@ -12,6 +12,7 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -212,6 +213,18 @@ func rawProduce(batchBytes, connections, window int) load {
 	return func(ctx context.Context, t *target, length time.Duration) (sample, error) {
 		batch := newBatch(batchBytes)
 		return t.repeatBatch(ctx, length, batch, len(batch), connections, window)
+	}
+}
+
+// untilSynced adds the time that the disk needs for what a round has left in the page cache.
+func untilSynced(run load) load {
+	return func(ctx context.Context, t *target, length time.Duration) (sample, error) {
+		syscall.Sync()
+		s, err := run(ctx, t, length)
+		start := time.Now()
+		syscall.Sync()
+		s.elapsed += time.Since(start)
+		return s, err
 	}
 }
 

@@ -67,6 +67,7 @@ var workloads = []workload{
 	{name: "raw-produce-16k", run: rawProduce(16*kib, 4, 5), partitions: 8},
 	{name: "raw-produce-64k", run: rawProduce(64*kib, 4, 5), partitions: 8},
 	{name: "raw-produce-1000k", run: rawProduce(1000*kib, 4, 5), partitions: 8},
+	{name: "sustained-1000k", run: untilSynced(rawProduce(1000*kib, 4, 5)), partitions: 8},
 	{name: "raw-fetch-16k", run: rawFetch, partitions: 4, fillBatch: 16 * kib, keepTopic: true},
 	{name: "raw-fetch-64k", run: rawFetch, partitions: 4, fillBatch: 64 * kib, keepTopic: true},
 	{name: "raw-fetch-1000k", run: rawFetch, partitions: 4, fillBatch: 1000 * kib, keepTopic: true},
