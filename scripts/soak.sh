@@ -14,9 +14,9 @@ unset SOAK # each part says whether it wants the long variants of its tests
 export ALL_CLIENTS=1
 
 # These mostly wait, so they share the machine. The longest come first.
-shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd power-cuts'
+shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd'
 # These need every core, or measure time.
-alone='rates tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
+alone='power-cuts rates tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/test/soak"
 )
 
 // neighborLoad has busy tenants beside a quiet one, which sends a small record every 20 ms.
@@ -193,9 +193,7 @@ func (load neighborLoad) run(c *cluster) (r neighborResult) {
 
 // Each load runs without and with turns, and copies gigabytes.
 func TestQuietTenantBesideBusyOnes(t *testing.T) {
-	if os.Getenv("SOAK") == "" {
-		t.Skip("set SOAK=1")
-	}
+	soak.Only(t)
 	for _, load := range []neighborLoad{
 		{name: "link", link: 40e6, putTime: nearStore, gain: 4},
 		{name: "link-checkpoints", link: 40e6, putTime: nearStore, length: 52 * time.Second, checkpoints: true, gain: 4},

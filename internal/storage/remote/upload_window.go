@@ -9,7 +9,7 @@ import (
 
 const (
 	// At fullWindow every upload can carry a full object, so a window from there up limits nothing.
-	// The room up to maxWindow absorbs single slow uploads.
+	// The margin up to maxWindow absorbs single slow uploads.
 	minWindow  = 4 << 20
 	fullWindow = maxUploads * wal.ObjectBytes
 	maxWindow  = fullWindow * 3 / 2
