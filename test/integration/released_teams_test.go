@@ -1,9 +1,16 @@
 package integration
 
 import (
+	"encoding/json"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/cli/top"
+	"kaasd/internal/limit/turns"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant/stored"
 	"kaasd/test/harness"
 	"kaasd/test/released"
 	"kaasd/test/soak"
@@ -43,6 +50,9 @@ storage backup $DIR/backup --data-dir $DATA
 topic copy web.events --from-backup $DIR/backup --to web.restored --dry-run
 topic copy web.events --from-backup $DIR/backup --to web.restored
 topic copy web.events --from-bootstrap $BROKER --to web.copied --skip-groups
+topic copy web.events --from-backup $DIR/backup --to web.kept --keep-offsets --abort-open
+topic copy web.events --from-bootstrap $BROKER --to web.moved --keep-offsets --skip-groups --allow-empty-offsets
+topic copy web.events --from-bootstrap $BROKER --to web.moved --keep-offsets --skip-groups
 topic copy web.missing --from-backup $DIR/backup
 topic copy web.events --from-backup $DIR/missing
 topic copy web.events
@@ -79,6 +89,22 @@ func TestReleasedTeamInterfaces(t *testing.T) {
 			b.runAll("tenant list\ntenant describe shop")
 		})
 	})
+}
+
+// Since 0.6.0, these reports have the key "waiting", but only on a saturated broker.
+func TestReleasedKeysOfAWait(t *testing.T) {
+	const want = `"waiting":{"for":"disk","share":0.5}`
+	wait := turns.Waiting{For: turns.ForDisk.String(), Share: 0.5}
+	for _, value := range []any{
+		report.ClientUsage{Waiting: wait}, top.Row{Waiting: wait}, tenantadmin.Status{Waiting: wait},
+		stored.Status{Waiting: wait}, stored.ApplicationStatus{Waiting: wait},
+	} {
+		got, err := json.Marshal(value)
+		noErrors(t, err)
+		if !strings.Contains(string(got), want) {
+			t.Errorf("%T: got %s, want it to contain %s", value, got, want)
+		}
+	}
 }
 
 // startExporter runs "tenant metrics" with a member's client file, and returns its address.

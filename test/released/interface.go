@@ -132,7 +132,9 @@ func (in *Interface) addValue(path string, value any) {
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			in.addValue(path+"."+key, v)
+			if key != "waiting" { // depends on the machine's speed; see TestReleasedKeysOfAWait
+				in.addValue(path+"."+key, v)
+			}
 		}
 	case []any:
 		for _, v := range value {
@@ -171,6 +173,9 @@ func (in *Interface) AddMetrics(scrape []byte) {
 	harness.Must(in.t, err)
 	for name, f := range families {
 		if !strings.HasPrefix(name, "kaasd_") && !strings.HasPrefix(name, "kafka_") {
+			continue
+		}
+		if name == "kaasd_team_application_waiting_ratio" { // appears only on a saturated broker
 			continue
 		}
 		for _, m := range f.GetMetric() {
