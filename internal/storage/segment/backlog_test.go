@@ -68,9 +68,23 @@ func TestNobodyWaitsOnAFastDiskInASmallContainer(t *testing.T) {
 				}
 				d.watch(3*time.Second, teams...)
 				d.neverWaited(teams...)
-			}, func(o *Options) { o.MaxUnwrittenBytes = MaxUnwritten(1 << 30) })
+			}, func(o *Options) { o.MaxUnwrittenBytes = MaxUnwritten(512 << 20) })
 		}
 	}
+}
+
+func TestTenantsShareTheMemoryDuringAStall(t *testing.T) {
+	onSlowDisk(t, 1e9, 0, func(d *slowStore) {
+		d.slow.change(func() { d.slow.freeAt = time.Now().Add(10 * time.Second) })
+		var teams []*team
+		for i := range 4 {
+			teams = append(teams, d.busy(fmt.Sprint("busy-", i), 4, 100e6))
+		}
+		d.watch(time.Second, teams...)
+		for _, m := range teams {
+			d.between("MB accepted from "+m.writer.User, float64(m.bytes.Load())/1e6, 9, 11)
+		}
+	}, func(o *Options) { o.MaxUnwrittenBytes = 40e6 })
 }
 
 // A log gets no early write during its sync, which is longest after a roll.
