@@ -52,6 +52,7 @@ func TestMissingBrokerHasNoValues(t *testing.T) {
 		`broker="2"`, `broker_up{broker="2",tenant="shop"} 0`, `request_limit_ratio{broker="1",tenant="shop"} 0.02`,
 		`application_throttled_ratio{application="a\"\n` + "\ufffd" + `",broker="1",tenant="shop",user="shop"} 0.75`,
 		`quota="fetch",tenant="shop",user="shop"} 6`, `resource="disk",tenant="shop",user="shop"} 0.25`,
+		`kaasd_team_application_waiting_ratio{application=`,
 	} {
 		if n := strings.Count(page, want); n != 1 {
 			t.Errorf("got %s %d times, want once in:\n%s", want, n, page)
