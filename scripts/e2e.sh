@@ -35,8 +35,8 @@ PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|arm64|docker|p
 export PACKAGES
 
 # The longest suites come first.
-for suite in ${SUITES:-go-suite rates groups clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls cluster-faults timings}; do
-  case $suite in cluster-faults | timings) wait ;; esac # these run alone
+for suite in ${SUITES:-go-suite groups clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls rates cluster-faults timings}; do
+  case $suite in rates | cluster-faults | timings) wait ;; esac # these run alone
   while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
   run_suite "$suite" &
 done
