@@ -199,7 +199,7 @@ func (b *backlog) advance(a *account) {
 		limits := b.limits()
 		b.startWrites(a, limits)
 		b.admitWaiting(a, limits)
-		stillBusy := a.held && a.isHalfFull(limits)
+		stillBusy := a.held && a.writesAllEarly(limits)
 		b.setHeld(a, stillBusy || a.waiting.Len() > 0)
 	}
 	if a.runs.Len() == 0 && a.writes == 0 && a.waiting.Len() == 0 && a.reserved == 0 {

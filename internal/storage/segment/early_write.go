@@ -16,7 +16,7 @@ const earlySteps = 4
 
 func (r *run) isLarge(limits backlogLimits) bool { return r.unwritten >= earlySteps*limits.Step }
 
-func (a *account) isHalfFull(limits backlogLimits) bool { return a.unwritten >= limits.early }
+func (a *account) writesAllEarly(limits backlogLimits) bool { return a.unwritten >= limits.early }
 
 // offer queues the run for an early write, unless its log is about to be written anyway.
 func (r *run) offer(limits backlogLimits) {
@@ -27,7 +27,7 @@ func (r *run) offer(limits backlogLimits) {
 	if r.inToWrite == nil {
 		r.inToWrite = r.account.toWrite.PushBack(r)
 	}
-	if r.isLarge(limits) && !r.account.isHalfFull(limits) {
+	if r.isLarge(limits) && !r.account.writesAllEarly(limits) {
 		r.account.toWrite.MoveToFront(r.inToWrite)
 	}
 }
@@ -40,11 +40,11 @@ func (r *run) withdraw() {
 }
 
 // startWrites starts the early writes of a. Small runs cost the disk an operation each, so they wait
-// for their sync unless the tenant is halfway to its limit. The caller holds mu.
+// for their sync until the tenant reaches limits.early. The caller holds mu.
 func (b *backlog) startWrites(a *account, limits backlogLimits) {
 	for a.toWrite.Len() > 0 && a.writes <= limits.Depth {
 		r := a.toWrite.Front().Value.(*run)
-		if !r.isLarge(limits) && !a.isHalfFull(limits) {
+		if !r.isLarge(limits) && !a.writesAllEarly(limits) {
 			return
 		}
 		r.withdraw()
