@@ -15,6 +15,7 @@ need chromium chromium
 need podman podman
 need buildah buildah
 need runc runc
+[ "$(id -u)" = 0 ] || need crun crun # runs containers without cgroups
 need /usr/lib/cni/bridge containernetworking-plugins
 need /usr/lib/podman/netavark netavark
 need /usr/lib/podman/aardvark-dns aardvark-dns

@@ -49,6 +49,9 @@ func startPodman(t *testing.T) {
 	// The stand-ins lack this machine's certificates and mirrors, so the build gets full caches.
 	prepare(t, "go", "-C", harness.Root(), "mod", "download")
 	if soak.On {
+		if os.Getenv(unprivileged) != "" {
+			t.Skip("the Debian base image needs root")
+		}
 		prepare(t, "mvn", "-q", "-B", "-f", harness.Root()+"/deploy/image/compat/pom.xml", "dependency:copy-dependencies",
 			"-Dmdep.copyPom", "-DoutputDirectory="+dir+"/jars")
 		build = append(build, "-v", os.Getenv("HOME")+"/.m2:/root/.m2")
@@ -56,18 +59,23 @@ func startPodman(t *testing.T) {
 	} else {
 		mounts = busyBoxBase(t, base)
 	}
+	cgroups, runtime := "enabled", "runc"
+	if os.Getenv(unprivileged) != "" {
+		cgroups, runtime = "disabled", "crun" // runc always creates cgroups
+	}
 	conf := fmt.Sprintf(`[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 volumes = %s
+cgroups = %[3]q
 [engine]
 cgroup_manager = "cgroupfs"
-runtime = "runc"
+runtime = %[4]q
 events_logger = "file"
 tmp_dir = "%[2]s/tmp"
 [network]
 network_backend = "netavark"
 network_config_dir = "%[2]s/networks"
-`, strings.ReplaceAll(fmt.Sprintf("%q", mounts), " ", ","), dir)
+`, strings.ReplaceAll(fmt.Sprintf("%q", mounts), " ", ","), dir, cgroups, runtime)
 	write(t, dir+"/containers.conf", conf)
 	write(t, dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'overlay'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir))
 	t.Setenv("CONTAINERS_CONF", dir+"/containers.conf")
