@@ -179,6 +179,7 @@ X
     data=$work/killed-$mode
     start_broker --log-flush $mode
     seq 100000 | kcat -b "$plain" -P -t commits # a kill lowers offsets beyond the end of the log
+    : >"$work/acked"
     "$python" "$work/commits.py" "$plain" >"$work/acked" 2>/dev/null &
     local committer=$!
     for _ in $(seq 3000); do [ "$(wc -l <"$work/acked")" -gt 300 ] && break; sleep 0.02; done

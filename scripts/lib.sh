@@ -72,6 +72,7 @@ start_broker() {
   plain=127.0.0.1:$(free_port) sasl=127.0.0.1:$(free_port) http=127.0.0.1:$(free_port)
   data=${data:-$work/data}
   select_cluster "$data"
+  : >"$broker_log" # a background job may truncate it only after grep has found the old ready line
   env "${namespace_env[@]}" "$kaasd" start --listeners "PLAINTEXT://$plain,SASL_PLAINTEXT://$sasl${more_listeners:+,$more_listeners}" --http-listen "$http" --data-dir "$data" \
     --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "${cluster_flags[@]}" "${namespace_flags[@]}" "$@" >"$broker_log" 2>&1 &
   broker_pid=$!

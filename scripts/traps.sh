@@ -14,6 +14,7 @@ another() {
   address=$name"_http"
   [ -n "${!address:-}" ] || printf -v "$address" 127.0.0.1:%s "$(free_port)"
   select_cluster "$work/$name"
+  : >"$log"
   "$kaasd" start "${cluster_flags[@]}" --listeners "$listeners" --http-listen "${!address}" --data-dir "$work/$name" --group-initial-rebalance-delay-ms 0 "$@" >"$log" 2>&1 &
   printf -v "${name}_pid" %s $!
   others+=($!)
