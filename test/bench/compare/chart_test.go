@@ -44,7 +44,9 @@ func chart(results []workloadResult) string {
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif"><rect width="100%%" height="100%%" fill="white"/>`+"\n",
 		labelWidth+len(panels)*panelWidth, headerHeight+len(results)*rowHeight)
 	for i, s := range chartSeries {
-		bar(labelWidth+70*i, 10, barHeight, s.color, s.broker)
+		if slices.ContainsFunc(results, func(w workloadResult) bool { return len(w.samples(s.broker)) > 0 }) {
+			bar(labelWidth+70*i, 10, barHeight, s.color, s.broker)
+		}
 	}
 	text(labelWidth+panelWidth, 19, 10, "Each group of bars has its own scale, which starts at zero.")
 	for column, p := range panels {

@@ -12,7 +12,8 @@ import (
 )
 
 // A virtual machine may return its free pages to the host within seconds. The next use
-// of such a page can cost more than all of a broker's work on it.
+// of such a page can cost more than all of a broker's work on it. The disk may also stall
+// during the return, so a light workload, which would leave most pages unused, touches none.
 
 // touchPageCache writes and deletes as much as a round may store.
 func touchPageCache(b *testing.B) {

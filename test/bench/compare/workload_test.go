@@ -86,7 +86,7 @@ var workloads = []workload{
 	fixedRate(10),
 	fixedRate(50),
 	fixedRate(150),
-	{name: "java-produce", run: javaProduce, partitions: 8},
+	{name: "java-produce", run: javaProduce, partitions: 8, light: true},
 	{name: "java-consume", run: javaConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
 	{name: "librdkafka-produce", run: kcatProduce, partitions: 8},
 	{name: "librdkafka-consume", run: kcatConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
