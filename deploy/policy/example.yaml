@@ -10,7 +10,7 @@ pools:                        # a client belongs to the first pool that matches
     produce: 20MiB            # one limit for all members together
     burst: 60s                # how much of it may be saved up; default 1s
     request: 50%              # of one thread, for all members together
-    weight: 3                 # its share of the broker total, and of a saturated CPU
+    weight: 3                 # its share of the broker total, a saturated CPU and a cluster's uploads
     max_connections: 200
     topics: ["analytics.*"]   # owned by the pool, whichever user created them
     max_storage: 200GiB

@@ -13,7 +13,7 @@ type Rates struct {
 type Limits struct {
 	Rates
 	Request float64 // request time in percent of one thread
-	Weight  float64 // in the broker total, and on a saturated CPU
+	Weight  float64 // in the broker total, a saturated CPU and a cluster's uploads
 	Max     Amounts
 }
 
@@ -43,7 +43,7 @@ var LimitKeys = []LimitKey{
 		setter(ParseBurst, func(l *Limits) *time.Duration { return &l.Burst })},
 	{"request", 3, true, "request time of all members together, in percent of one thread",
 		setter(ParseRequest, func(l *Limits) *float64 { return &l.Request })},
-	{"weight", 3, true, "the tenant's share of the broker total and of a saturated CPU, relative to other tenants",
+	{"weight", 3, true, "the tenant's share of the broker total, a saturated CPU and a cluster's uploads, relative to other tenants",
 		setter(ParseWeight, func(l *Limits) *float64 { return &l.Weight })},
 	{"mode", 3, false, "enforce applies the limits; observe only counts what exceeds them",
 		setter(ParseMode, func(l *Limits) *bool { return &l.Observe })},

@@ -152,7 +152,7 @@ func TestWarnings(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		`pool "a": without a broker total, weight divides only a saturated CPU`,
+		`pool "a": without a broker total, weight divides only a saturated CPU and a cluster's uploads`,
 		`pool "b": all of its clients belong to the earlier pool "a"`,
 		`pool "c": user names are matched without the "User:" prefix`,
 		`pool "d": burst has no effect without produce or fetch`,

@@ -43,7 +43,7 @@ func (p *Policy) Warnings() (warnings []string) {
 			warn("%s: burst has no effect without produce or fetch", where)
 		}
 		if pool.Weight != 1 && p.Broker == (Budget{}) {
-			warn("%s: without a broker total, weight divides only a saturated CPU", where)
+			warn("%s: without a broker total, weight divides only a saturated CPU and a cluster's uploads", where)
 		}
 	}
 	for _, topic := range p.Topics {
