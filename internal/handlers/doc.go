@@ -5,7 +5,7 @@
 // A session is the state of one connection, and a call is the state of one request. A
 // session handles one call at a time:
 //
-//	session.Admit  check the frame size before the frame is read
+//	session.Admit  before the frame is read: check its size, wait for quotas and the store
 //	session.Serve  parse the header, find the route, check authentication
 //	route.handle   decode the request and run the handler
 //	call.finish    charge quotas, encode the response, mute the connection
@@ -65,5 +65,6 @@
 //
 // The longest throttle of a request mutes the connection, in every API version, and is
 // reported if the response has throttle_time_ms. The debts of the other quotas remain.
-// Only the fetch quota causes an empty response.
+// Only Fetch responses are emptied: by a fetch limit that is in debt, by a topic rule, or while
+// a cluster downloads their records (fetch_withheld.go).
 package handlers
