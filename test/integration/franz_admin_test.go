@@ -1,4 +1,4 @@
-package handlers_test
+package integration
 
 import (
 	"encoding/base64"
@@ -23,7 +23,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func dial(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
+func newClientWithoutRetries(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.RequestRetries(0)}, o...)...)
 	if err != nil {
@@ -33,13 +33,14 @@ func dial(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// TestAdministration manages a topic with franz-go, using the newest and the oldest API
+// TestClientAdministersTopic manages a topic with franz-go, using the newest and the oldest API
 // versions.
-func TestAdministration(t *testing.T) {
+func TestClientAdministersTopic(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
-	for name, o := range map[string][]kgo.Opt{"newest": nil, "old": {kgo.MaxVersions(oldVersions())}} {
+	for name, o := range map[string][]kgo.Opt{"newest": nil, "old": {kgo.MaxVersions(oldAdminVersions())}} {
 		t.Run(name, func(t *testing.T) {
-			admin := kadm.NewClient(dial(t, b.Plain, o...))
+			admin := kadm.NewClient(newClientWithoutRetries(t, b.Plain, o...))
 			topic := "topic-" + name
 			if _, err := admin.CreateTopic(t.Context(), 3, 1, map[string]*string{"retention.ms": kadm.StringPtr("1000")}, topic); err != nil {
 				t.Fatal(err)
@@ -88,8 +89,9 @@ func dynamicConfigs(t *testing.T, admin *kadm.Client, topic string) map[string]s
 	return dynamic
 }
 
-func TestQuotaAdministration(t *testing.T) {
-	admin := kadm.NewClient(dial(t, brokertest.Start(t).Plain))
+func TestClientAdministersQuotas(t *testing.T) {
+	t.Parallel()
+	admin := kadm.NewClient(newClientWithoutRetries(t, brokertest.Start(t).Plain))
 	alice := kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("alice")}}
 	alter := func(entity kadm.ClientQuotaEntity, ops ...kadm.AlterClientQuotaOp) error {
 		responses, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
@@ -114,8 +116,8 @@ func TestQuotaAdministration(t *testing.T) {
 	}
 }
 
-// credentialsFile writes a file with one user per mechanism. All passwords are "right".
-func credentialsFile(t *testing.T) string {
+// usersOfEveryMechanism writes a file with one user per mechanism. All passwords are "right".
+func usersOfEveryMechanism(t *testing.T) string {
 	t.Helper()
 	entry := func(user, authType string, m kafka.ScramMechanism) string {
 		c, err := kafka.NewScramCredential(m, "right", []byte("salt-of-"+user), 4096)
@@ -135,8 +137,9 @@ func credentialsFile(t *testing.T) string {
 	return file
 }
 
-func TestLogins(t *testing.T) {
-	b := brokertest.Start(t, func(c *broker.Config) { c.CredentialsFile = credentialsFile(t) })
+func TestClientLogsInWithEveryMechanism(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, func(c *broker.Config) { c.CredentialsFile = usersOfEveryMechanism(t) })
 	mechanism := func(user, password string) map[string]sasl.Mechanism {
 		return map[string]sasl.Mechanism{
 			"PLAIN":         plain.Auth{User: user, Pass: password}.AsMechanism(),
@@ -159,7 +162,7 @@ func TestLogins(t *testing.T) {
 		{"nobody", "right", "SCRAM-SHA-512", false},
 	} {
 		t.Run(c.user+" with "+c.mechanism+" and "+c.password, func(t *testing.T) {
-			client := dial(t, b.SASL, kgo.SASL(mechanism(c.user, c.password)[c.mechanism]))
+			client := newClientWithoutRetries(t, b.SASL, kgo.SASL(mechanism(c.user, c.password)[c.mechanism]))
 			err := client.Ping(t.Context())
 			if c.ok && err != nil || !c.ok && !errors.Is(err, kerr.SaslAuthenticationFailed) {
 				t.Errorf("got %v", err)
@@ -168,9 +171,9 @@ func TestLogins(t *testing.T) {
 	}
 }
 
-// oldVersions selects the oldest supported admin API versions. Metadata stays at v4,
+// oldAdminVersions selects the oldest supported admin API versions. Metadata stays at v4,
 // because older versions always auto-create topics.
-func oldVersions() *kversion.Versions {
+func oldAdminVersions() *kversion.Versions {
 	v := kversion.Stable()
 	for key, version := range map[int16]int16{3: 4, 19: 2, 20: 1, 32: 1, 33: 0, 37: 0} {
 		v.SetMaxKeyVersion(key, version)
