@@ -13,17 +13,25 @@ export CGO_ENABLED := 0
 # With fewer collections, the compiler takes a sixth less CPU. The programs keep the default GOGC.
 QUICK    := -toolexec 'env GOGC=400'
 
+# "make test" leaves the packages that link a whole broker or Kubernetes to "make integration". It keeps
+# kaasdtest, whose short tests start a broker and throttle a real client.
+# With -e, a package that does not load is listed all the same, and then fails its target.
+PACKAGES  = $(shell $(GO) list -e -find ./...)
+HEAVY    := $(foreach name,broker cli kube provision,kaasd/internal/$(name) kaasd/internal/$(name)/%)
+UNIT      = $(filter-out $(HEAVY),$(filter kaasd/internal kaasd/internal/% kaasd/kaasdtest,$(PACKAGES)))
+
 # $(call docker,NAME): builds an image with the tags "latest" and the version, which cannot contain "+".
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build demo tools version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
+.PHONY: build demo tools version test integration race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
 version: ; @echo $(VERSION)
 # The slowest packages start first.
-test:   ; $(GO) test $(QUICK) -timeout 30m ./test/integration ./internal/cli ./...
+test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers $(UNIT)
+integration: ; $(GO) test $(QUICK) -timeout 30m kaasd/test/integration kaasd/internal/cli $(filter-out $(UNIT),$(PACKAGES))
 race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
