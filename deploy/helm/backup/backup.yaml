@@ -9,6 +9,9 @@ spec:
     spec:
       template:
         spec:
+          # REPEAT these two from the release's values. Otherwise the pod may never start.
+          tolerations: []
+          imagePullSecrets: []
           # The broker's volume and its control socket work only on its node.
           affinity:
             podAffinity:
@@ -31,6 +34,9 @@ spec:
               command: [sh, -euc]
               args:
                 - |
+                  # concurrencyPolicy does not cover a job that is started by hand.
+                  exec 9>"$KAASD_DATA_DIR.lock"
+                  flock 9
                   copy=$KAASD_DATA_DIR/.linked
                   rm -rf "$copy"
                   trap 'rm -rf "$copy"' EXIT

@@ -4,8 +4,10 @@ kind: PersistentVolumeClaim
 metadata: {name: data-kaasd-0}
 spec:
   accessModes: [ReadWriteOnce]
+  # REPEAT persistence.storageClass and persistence.size from the release's values. null selects the default class.
+  storageClassName: null
   resources:
-    requests: {storage: 10Gi} # as persistence.size
+    requests: {storage: 10Gi}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -14,6 +16,11 @@ spec:
   backoffLimit: 0
   template:
     spec:
+      # REPEAT these four from the release's values. The volume may be bound to the node or zone of this pod.
+      tolerations: []
+      imagePullSecrets: []
+      nodeSelector: {}
+      affinity: {}
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
