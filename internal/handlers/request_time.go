@@ -57,7 +57,7 @@ type decoderWaiter call
 
 var _ record.Waiter = (*decoderWaiter)(nil)
 
-func (w *decoderWaiter) Tenant() any { return w.session.Tenant() }
+func (w *decoderWaiter) Tenant() turns.Tenant { return w.session.Tenant() }
 
 func (w *decoderWaiter) BeginWait(cause turns.Cause) func() {
 	start := time.Now()

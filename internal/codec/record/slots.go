@@ -5,8 +5,8 @@ import "kaasd/internal/limit/turns"
 // Waiter is the client whose batch may have to wait for a decoder. Its methods are called
 // only if it does.
 type Waiter interface {
-	// Tenant returns a comparable value. Batches with equal values take one turn per round.
-	Tenant() any
+	// Tenant returns whose turn the batch takes. Each tenant has one turn per round.
+	Tenant() turns.Tenant
 	turns.Observer
 }
 
@@ -17,9 +17,9 @@ func newSlots(n int) slots { return slots{turns.New(n)} }
 
 // do calls work while it holds a slot. A nil Waiter stands for the broker's own work.
 func (s slots) do(w Waiter, work func() error) error {
-	turn := s.Acquire(func() any {
+	turn := s.Acquire(func() turns.Tenant {
 		if w == nil {
-			return nil
+			return turns.Own("decode")
 		}
 		return w.Tenant()
 	})

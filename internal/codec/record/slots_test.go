@@ -13,7 +13,7 @@ type testWaiter struct {
 	waited time.Duration
 }
 
-func (w *testWaiter) Tenant() any { return w.tenant }
+func (w *testWaiter) Tenant() turns.Tenant { return turns.Tenant{User: string(w.tenant)} }
 
 func (w *testWaiter) BeginWait(turns.Cause) func() {
 	start := time.Now()

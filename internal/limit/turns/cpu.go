@@ -69,13 +69,6 @@ type CPU struct {
 	dispatching bool
 }
 
-// Tenant identifies the connections that share one part of the CPU. A connection with the zero
-// Tenant takes no turns. All tenants with a ClientID divide one part among them.
-type Tenant struct {
-	Pool, User, ClientID string
-	Weight               float64 // positive
-}
-
 // NewCPU returns a CPU that calls awaitIdle, usually Poller.AwaitIdle, before each turn.
 func NewCPU(awaitIdle func()) *CPU {
 	return &CPU{awaitIdle: awaitIdle, epoch: time.Now(), accounts: map[Tenant]*account{}}

@@ -64,7 +64,7 @@ type diskSample struct {
 	took     time.Duration
 	steps    int64
 	bytes    int64
-	byTenant map[any]int64
+	byTenant map[Tenant]int64
 	waited   bool // a step found no free slot
 }
 
@@ -73,7 +73,7 @@ type Step struct {
 	Alone bool // no other step was in progress when it began
 
 	disk   *Disk
-	tenant any
+	tenant Tenant
 	start  time.Time
 }
 
@@ -82,7 +82,7 @@ func NewDisk() *Disk {
 	return &Disk{
 		slots:  New(usualDepth),
 		speed:  DiskSpeed{Rate: assumedRate, Tenants: 1, Step: minStep, Depth: usualDepth},
-		sample: diskSample{byTenant: map[any]int64{}},
+		sample: diskSample{byTenant: map[Tenant]int64{}},
 	}
 }
 
@@ -93,10 +93,10 @@ func (d *Disk) Speed() DiskSpeed {
 	return d.speed
 }
 
-// Begin waits for a turn of tenant, a comparable value. The caller must call End, and wait for
+// Begin waits for a turn of tenant. The caller must call End, and wait for
 // nothing but the disk until then.
-func (d *Disk) Begin(tenant any) Step {
-	turn := d.slots.Acquire(func() any { return tenant })
+func (d *Disk) Begin(tenant Tenant) Step {
+	turn := d.slots.Acquire(func() Tenant { return tenant })
 	if turn != nil {
 		<-turn
 	}
@@ -195,5 +195,5 @@ func (d *Disk) applySample() {
 	}
 	// An average, or one short write of a small tenant would halve the part of a large one.
 	d.speed.Tenants += (float64(s.bytes)/float64(most) - d.speed.Tenants) / 4
-	d.sample = diskSample{byTenant: map[any]int64{}}
+	d.sample = diskSample{byTenant: map[Tenant]int64{}}
 }

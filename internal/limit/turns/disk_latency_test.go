@@ -10,7 +10,7 @@ func TestOvertakenStepAddsNoLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := NewDisk()
 		for range 100 {
-			first, second := d.Begin("a"), d.Begin("b")
+			first, second := d.Begin(Own("a")), d.Begin(Own("b"))
 			for _, step := range []Step{second, first} {
 				time.Sleep(minStep * time.Second / assumedRate)
 				step.End(minStep)

@@ -10,29 +10,24 @@ import (
 // callers that alternate from taking the only slot forever.
 const maxUrgentRun = 4
 
-// Urgent is the tenant of work that everyone depends on. It goes before the other tenants.
-var Urgent any = urgent{}
-
-type urgent struct{}
-
 // Slots is a semaphore that serves waiting tenants round-robin, and each tenant's callers in
 // order. A tenant's first caller thus waits for one caller of each other tenant at most,
 // however many those have. It is safe for concurrent use.
 type Slots struct {
 	mu        sync.Mutex
 	size      int
-	free      int                     // negative after Resize has removed slots that are held
-	round     []any                   // the tenants that wait, the next one first; without Urgent
-	queues    map[any][]chan struct{} // of each tenant that waits; never empty
+	free      int                        // negative after Resize has removed slots that are held
+	round     []Tenant                   // the tenants that wait, the next one first; without Urgent
+	queues    map[Tenant][]chan struct{} // of each tenant that waits; never empty
 	urgentRun int
 }
 
 // New returns n free slots.
-func New(n int) *Slots { return &Slots{size: n, free: n, queues: map[any][]chan struct{}{}} }
+func New(n int) *Slots { return &Slots{size: n, free: n, queues: map[Tenant][]chan struct{}{}} }
 
 // Acquire takes a free slot and returns nil, or returns a channel that is closed when the
-// caller has been given a slot. Only then does it call tenant, for a comparable value.
-func (s *Slots) Acquire(tenant func() any) <-chan struct{} {
+// caller has been given a slot. Only then does it call tenant.
+func (s *Slots) Acquire(tenant func() Tenant) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.free > 0 {
@@ -89,7 +84,7 @@ func (s *Slots) release() {
 }
 
 // serve gives a slot to the first caller of a tenant.
-func (s *Slots) serve(tenant any) {
+func (s *Slots) serve(tenant Tenant) {
 	queue := s.queues[tenant]
 	close(queue[0])
 	if len(queue) == 1 {

@@ -16,11 +16,11 @@ func TestOrder(t *testing.T) {
 		}
 		waiting := map[<-chan struct{}]rune{}
 		for _, name := range arrived {
-			tenant := any(name)
+			tenant := Tenant{User: string(name)}
 			if name == '!' {
 				tenant = Urgent
 			}
-			waiting[s.Acquire(func() any { return tenant })] = name
+			waiting[s.Acquire(func() Tenant { return tenant })] = name
 		}
 		served := ""
 		for range arrived {
@@ -43,7 +43,7 @@ func TestOrder(t *testing.T) {
 
 func TestResizeLeavesHeldSlotsAlone(t *testing.T) {
 	s := New(2)
-	tenant := func() any { return "a" }
+	tenant := func() Tenant { return Own("a") }
 	s.Acquire(tenant)
 	s.Acquire(tenant)
 	s.Acquire(tenant)
@@ -59,7 +59,7 @@ func TestResizeLeavesHeldSlotsAlone(t *testing.T) {
 		{s.Release, 0, 2},
 	} {
 		step.do()
-		if waiting, free := len(s.queues["a"]), s.Free(); waiting != step.waiting || free != step.free {
+		if waiting, free := len(s.queues[Own("a")]), s.Free(); waiting != step.waiting || free != step.free {
 			t.Errorf("step %d: got %d waiting and %d free, want %d and %d", i, waiting, free, step.waiting, step.free)
 		}
 	}

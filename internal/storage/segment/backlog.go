@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"kaasd/internal/limit/turns"
-	"kaasd/internal/tenant"
 )
 
 // backlog counts what each tenant has appended and is not yet synced. It starts early writes, and
@@ -118,7 +117,7 @@ func (r *run) addUnwritten(bytes int64) {
 
 // setUnwritten lowers the unwritten bytes of l to left, first those of the tenant in whose turn they
 // were written. The caller holds l.mu.
-func (b *backlog) setUnwritten(l *Log, payer tenant.Name, left int64) {
+func (b *backlog) setUnwritten(l *Log, payer turns.Tenant, left int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	written := -left
@@ -208,21 +207,18 @@ func (b *backlog) advance(a *account) {
 }
 
 // tenant returns whose turns the run takes. The broker's own appends take those of the topic's owner.
-func (r *run) tenant() tenant.Name {
+func (r *run) tenant() turns.Tenant {
 	if w := r.account.writer; w != (turns.Tenant{}) {
-		return nameOf(w)
+		return w.Whole()
 	}
-	return r.log.cfg.Load().Holding.Tenant()
+	return r.log.owner()
 }
 
-// nameOf lets the client IDs of a user share its turns.
-func nameOf(t turns.Tenant) tenant.Name { return tenant.Name{Pool: t.Pool, User: t.User} }
-
 // mainWriter returns the tenant with the most unsynced bytes in l, or else the topic's owner.
-func (b *backlog) mainWriter(l *Log) tenant.Name {
+func (b *backlog) mainWriter(l *Log) turns.Tenant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	name := l.cfg.Load().Holding.Tenant()
+	name := l.owner()
 	var most int64
 	for _, r := range l.backlog.runs {
 		if r.unsynced > most {

@@ -8,7 +8,6 @@ import (
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/tenant"
 )
 
 // contentionTime is how long fetches take turns after a write has waited for the disk. At other times
@@ -66,7 +65,7 @@ func (f *uncachedFile) ReadAt(p []byte, pos int64) (int, error) {
 
 func (f *uncachedFile) loadStep() {
 	endWait := f.reader.BeginWait(turns.ForDisk)
-	step := f.store.turns.Begin(nameOf(f.reader.Tenant()))
+	step := f.store.turns.Begin(f.reader.Tenant().Whole())
 	endWait()
 	speed := f.store.turns.Speed()
 	size := speed.Step
@@ -85,7 +84,7 @@ func (f *uncachedFile) loadStep() {
 type cleanerFile struct {
 	vfs.File
 	store *Store
-	owner tenant.Name
+	owner turns.Tenant
 }
 
 func (f cleanerFile) ReadAt(p []byte, pos int64) (read int, err error) {

@@ -1,6 +1,10 @@
 package segment
 
-import "sync"
+import (
+	"sync"
+
+	"kaasd/internal/limit/turns"
+)
 
 const (
 	// maxOwnSyncs is how many small commits of a tenant get their own fsync at once. Those start
@@ -17,12 +21,12 @@ const (
 // one syncGroup at a time, which leaves most of Store.syncs and of the disk's queue to the others.
 type commitQueues struct {
 	mu      sync.Mutex
-	tenants map[any]*commitQueue // only those with a sync in progress
+	tenants map[turns.Tenant]*commitQueue // only those with a sync in progress
 }
 
 // commitQueue holds the commits of one tenant. commitQueues.mu guards it.
 type commitQueue struct {
-	tenant   any
+	tenant   turns.Tenant
 	own      int  // syncs in progress outside the queue
 	draining bool // the drain goroutine exists
 	waiting  []queuedCommit
@@ -97,7 +101,7 @@ func (c *commitQueues) dropIfIdle(q *commitQueue) {
 // drain syncs groups until no commit waits.
 func (c *commitQueues) drain(s *Store, q *commitQueue) {
 	for more := true; more; {
-		s.awaitSyncSlot(func() any { return q.tenant })
+		s.awaitSyncSlot(func() turns.Tenant { return q.tenant })
 		commits := c.syncGroup(s, q)
 		s.syncs.Release()
 		more = c.keepDraining(q)

@@ -90,7 +90,7 @@
 // # Shared flushes
 //
 // Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
-// durable with one flush of the disk. The flusher groups the logs of a turn. Committers are
+// durable with one flush of the disk. The flusher groups the logs of a phase. Committers are
 // grouped by tenant, if many of them are busy or a request has many (commit_queue.go). New,
 // rolled and internal logs, large unwritten appends and files on another file system get their own sync.
 // A failed write takes its log offline, and a failed commit of the journal the whole group.

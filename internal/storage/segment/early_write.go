@@ -6,9 +6,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/tenant"
 )
 
 // earlySteps is the number of steps from which a log is written without waiting for its sync.
@@ -83,13 +83,19 @@ func (b *backlog) endWrite(a *account, l *Log) {
 	b.advance(a)
 }
 
+// owner returns whose turns the topic's background work takes.
+func (l *Log) owner() turns.Tenant {
+	name := l.cfg.Load().Holding.Tenant()
+	return turns.Tenant{Pool: name.Pool, User: name.User}
+}
+
 // takesTurns reports whether large writes of the log go through Store.turns.
 func (l *Log) takesTurns() bool {
 	return l.store.turns != nil && !l.tp.IsInternal() && l.cfg.Load().Flush != storage.FlushOS
 }
 
 // writeEarly sends what the log has now to the disk.
-func (l *Log) writeEarly(payer tenant.Name) {
+func (l *Log) writeEarly(payer turns.Tenant) {
 	// The kernel reports a failed write once. A sync beside this write could therefore succeed, and
 	// acknowledge lost batches before the log is offline.
 	l.syncMu.Lock()
@@ -136,7 +142,7 @@ func (l *Log) hasLargeAppend() bool {
 
 // writePass writes the unsynced segments up to their present size. An error takes the log offline.
 // The caller holds syncMu.
-func (l *Log) writePass(payer tenant.Name) {
+func (l *Log) writePass(payer turns.Tenant) {
 	report := func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -167,7 +173,7 @@ func (l *Log) writePass(payer tenant.Name) {
 
 // writeInTurns writes a range of a file to the disk, in as many steps at once as the tenant gets.
 // It calls progress after each, perhaps concurrently, and stops if that returns false.
-func (s *Store) writeInTurns(payer tenant.Name, file vfs.File, from, to int64, progress func(bytes int64) bool) error {
+func (s *Store) writeInTurns(payer turns.Tenant, file vfs.File, from, to int64, progress func(bytes int64) bool) error {
 	ranges, ok := file.(vfs.RangeWriter)
 	if !ok {
 		return nil

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -95,7 +96,7 @@ func (s *Store) syncEpochWrites(writes []*epochWrite, alone func(*epochWrite) er
 		}
 	}
 	if len(shared) > 0 {
-		s.awaitSyncSlot(func() any { return s })
+		s.awaitSyncSlot(func() turns.Tenant { return turns.Own("checkpoint") })
 		errs := s.journal.Write(files)
 		err := s.journal.Commit(files)
 		s.syncs.Release()

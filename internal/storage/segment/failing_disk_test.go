@@ -92,7 +92,7 @@ func (d *diskRun) options() Options {
 	o := testOptions(d.fs, "/data")
 	o.BootID = "same"
 	o.FlushAlways = d.flush == storage.FlushAlways
-	o.FlushInterval = time.Millisecond // one turn, so that the topics share a flush
+	o.FlushInterval = time.Millisecond // one phase, so that the topics share a flush
 	return o
 }
 

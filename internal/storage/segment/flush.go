@@ -11,48 +11,47 @@ import (
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
-	"kaasd/internal/tenant"
 )
 
 const (
 	// flushConcurrency is the number of logs that periodic syncs or a shutdown sync at once.
 	flushConcurrency = 8
 
-	// A flush interval has up to maxFlushTurns turns of at least minFlushTurn each.
-	maxFlushTurns = 8
-	minFlushTurn  = 50 * time.Millisecond
+	// A flush interval has up to maxFlushPhases phases of at least minFlushPhase each.
+	maxFlushPhases = 8
+	minFlushPhase  = 50 * time.Millisecond
 )
 
 // flusher syncs the dirty logs once per interval.
 //
 // Syncing all of them at once would fill the disk's queue and the processors for a part
-// of each interval, and requests would wait. So the logs take turns, which are spread over
-// the interval. A log keeps its turn, so its syncs are still one interval apart.
+// of each interval, and requests would wait. So the logs are divided among phases, which are
+// spread over the interval. A log keeps its phase, so its syncs are still one interval apart.
 type flusher struct {
-	store *Store
-	turns int
-	slots *turns.Slots // bounds the syncs of all turns together
+	store  *Store
+	phases int
+	slots  *turns.Slots // bounds the syncs of all phases together
 }
 
 func newFlusher(s *Store) *flusher {
-	n := min(max(s.o.FlushInterval/minFlushTurn, 1), maxFlushTurns)
-	return &flusher{store: s, turns: int(n), slots: turns.New(flushConcurrency)}
+	n := min(max(s.o.FlushInterval/minFlushPhase, 1), maxFlushPhases)
+	return &flusher{store: s, phases: int(n), slots: turns.New(flushConcurrency)}
 }
 
 // run gives each flush its own goroutine, so that a slow log delays no other log's next sync.
 func (f *flusher) run(ctx context.Context) {
 	interval := f.store.o.FlushInterval
 	var wg sync.WaitGroup
-	for turn := range f.turns {
+	for phase := range f.phases {
 		wg.Go(func() {
-			first := interval - interval/time.Duration(f.turns)*time.Duration(turn)
+			first := interval - interval/time.Duration(f.phases)*time.Duration(phase)
 			if !ctxtime.Sleep(ctx, first) {
 				return
 			}
 			tick := time.NewTicker(interval)
 			defer tick.Stop()
 			for ctx.Err() == nil {
-				wg.Go(func() { f.flushUntilOnTime(ctx, turn) })
+				wg.Go(func() { f.flushUntilOnTime(ctx, phase) })
 				select {
 				case <-ctx.Done():
 				case <-tick.C:
@@ -64,10 +63,10 @@ func (f *flusher) run(ctx context.Context) {
 }
 
 // flushUntilOnTime repeats a flush that took so long that its logs have missed the next one.
-func (f *flusher) flushUntilOnTime(ctx context.Context, turn int) {
+func (f *flusher) flushUntilOnTime(ctx context.Context, phase int) {
 	for late := true; late && ctx.Err() == nil; {
 		start := time.Now()
-		f.flush(turn)
+		f.flush(phase)
 		if time.Since(start) > minSlack {
 			f.store.noteContention()
 		}
@@ -75,14 +74,14 @@ func (f *flusher) flushUntilOnTime(ctx context.Context, turn int) {
 	}
 }
 
-// flush syncs the dirty logs of a turn, except those that an earlier flush still has. Under FlushOS it
+// flush syncs the dirty logs of a phase, except those that an earlier flush still has. Under FlushOS it
 // syncs only sealed segments, which bounds recovery time.
-func (f *flusher) flush(turn int) {
+func (f *flusher) flush(phase int) {
 	due := f.store.drainDirty(func(l *Log) bool {
-		return int(l.serial%uint32(f.turns)) == turn && l.flushing.CompareAndSwap(false, true)
+		return int(l.serial%uint32(f.phases)) == phase && l.flushing.CompareAndSwap(false, true)
 	})
 	var ready []*Log
-	large := map[tenant.Name][]*Log{}
+	large := map[turns.Tenant][]*Log{}
 	for _, l := range due {
 		switch {
 		case l.cfg.Load().Flush == storage.FlushAlways && l.commit.repeatIfRunning():
@@ -125,7 +124,7 @@ func (f *flusher) syncAll(all []*Log) {
 	f.syncEach(&wg, others)
 	// One group at a time leaves the disk's queue to the writes that a client waits for.
 	for logs := range slices.Chunk(small, maxGroupLogs) {
-		f.store.awaitSyncSlot(func() any { return f })
+		f.store.awaitSyncSlot(func() turns.Tenant { return turns.Own("flush") })
 		group := syncGroup{store: f.store}
 		var rest []*Log
 		for _, l := range logs {
@@ -145,7 +144,7 @@ func (f *flusher) syncAll(all []*Log) {
 
 // syncEach starts a sync for each log. The tenants take turns.
 func (f *flusher) syncEach(wg *sync.WaitGroup, all []*Log) {
-	byTenant := map[any][]*Log{}
+	byTenant := map[turns.Tenant][]*Log{}
 	for _, l := range all {
 		key := l.syncTenant()
 		byTenant[key] = append(byTenant[key], l)
@@ -164,7 +163,7 @@ func (f *flusher) syncAlone(l *Log) {
 	}
 	// With syncMu, this wait would also delay the log's commits.
 	key := l.syncTenant()
-	if turn := f.slots.Acquire(func() any { return key }); turn != nil {
+	if turn := f.slots.Acquire(func() turns.Tenant { return key }); turn != nil {
 		<-turn
 	}
 	defer f.slots.Release()

@@ -15,7 +15,7 @@ import (
 // flush syncs all dirty logs, as the passing of one interval does.
 func (s *Store) flush() {
 	f := newFlusher(s)
-	f.turns = 1
+	f.phases = 1
 	f.flush(0)
 }
 

@@ -22,7 +22,7 @@ import (
 type Log struct {
 	store  *Store
 	tp     kafka.TopicPartition
-	serial uint32 // decides its turn; see flusher
+	serial uint32 // decides its phase; see flusher
 	cfg    atomic.Pointer[storage.Config]
 
 	// offsetsKnown means that start, end and hw are valid. The checkpoint can supply

@@ -76,7 +76,7 @@ func newStore(o Options, log *zap.Logger) *Store {
 		buffers:   newBufferPool(o.ReadBufferBytes),
 		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
 		syncs:     turns.New(o.FlushThreads),
-		queues:    commitQueues{tenants: map[any]*commitQueue{}},
+		queues:    commitQueues{tenants: map[turns.Tenant]*commitQueue{}},
 		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
 		reclaims:  semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
 		stale:     make(chan struct{}, 1),

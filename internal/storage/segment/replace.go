@@ -93,7 +93,7 @@ func (r *replacement) writeEarly() error {
 	}
 	from := r.sent
 	r.sent = r.size
-	return s.writeInTurns(r.l.cfg.Load().Holding.Tenant(), r.file, from, r.size, func(int64) bool { return true })
+	return s.writeInTurns(r.l.owner(), r.file, from, r.size, func(int64) bool { return true })
 }
 
 // commit puts the synced file in place of the old segments. The caller holds syncMu.

@@ -200,7 +200,7 @@ func (d *slowStore) busy(name string, partitions int32, rate float64) *team {
 }
 
 func (d *slowStore) quiet(name string, flush storage.Flush) *team {
-	return d.produce(newTeam(name), d.topic(name, maxFlushTurns, flush), 1, 1000, 50_000)
+	return d.produce(newTeam(name), d.topic(name, maxFlushPhases, flush), 1, 1000, 50_000)
 }
 
 // watch measures the teams for a while, and returns the disk's bytes per second.

@@ -59,7 +59,7 @@ func (l *Log) syncLocked(active bool) error {
 
 // awaitSyncSlot takes one of Store.syncs, which the caller must release. Until then it must
 // not wait for a syncMu, whose holder may wait for a slot.
-func (s *Store) awaitSyncSlot(tenant func() any) {
+func (s *Store) awaitSyncSlot(tenant func() turns.Tenant) {
 	if turn := s.syncs.Acquire(tenant); turn != nil {
 		<-turn
 	}
@@ -87,7 +87,7 @@ func (l *Log) endJob(j syncJob, err error) error {
 }
 
 // syncTenant returns whose turn a sync takes. Every tenant waits for the internal logs.
-func (l *Log) syncTenant() any {
+func (l *Log) syncTenant() turns.Tenant {
 	if l.tp.IsInternal() {
 		return turns.Urgent
 	}

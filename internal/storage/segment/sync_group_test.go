@@ -115,7 +115,7 @@ func TestSharedFlushCanBeTurnedOff(t *testing.T) {
 		core, logged := observer.New(zap.InfoLevel)
 		s, err := Open(o, zap.New(core), nil)
 		must(t, err)
-		appendToAll(t, openSynced(t, s, 2*maxFlushTurns, defaultConfig()), "x")
+		appendToAll(t, openSynced(t, s, 2*maxFlushPhases, defaultConfig()), "x")
 		s.flush()
 		stop(t, s)
 		if got := slices.Contains(c.Calls(), "commit"); got != shared || logged.FilterMessageSnippet(message).Len() != 1 {
