@@ -94,7 +94,7 @@ func (l *Log) appendLocked(op *appendOp) (storage.Appended, error) {
 	}
 	l.applyAppend(b, now, cfg)
 	if cfg.Flush != storage.FlushOS {
-		l.store.backlog.add(l, op.Writer, int64(len(b)), b.NextOffset())
+		l.backlog.Appended(op.Writer, int64(len(b)), b.NextOffset())
 	}
 	if cfg.Flush != storage.FlushAlways {
 		l.advanceHW(b.NextOffset(), l.segments())

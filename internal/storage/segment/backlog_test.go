@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 	"kaasd/test/soak"
@@ -192,7 +193,7 @@ func TestStallStopsOnlyBusyProducers(t *testing.T) {
 		d.watch(9900*time.Millisecond, busy, quiet)
 		d.between("MB accepted during the stall", float64(busy.bytes.Load())/1e6, 1, 40)
 		d.between("the quiet team's kB", float64(quiet.bytes.Load())/1e3, 490, 500)
-		d.between("the reported age", d.backlog.age().Seconds(), 9.9, 11.2)
+		d.between("the reported age", d.backlog.Age().Seconds(), 9.9, 11.2)
 		d.watch(5*time.Second, busy)
 		d.between("MB/s after the stall", float64(busy.bytes.Load())/5e6, 32, 41)
 		d.neverWaited(quiet)
@@ -204,7 +205,7 @@ func TestNobodyWaitsWithoutSyncsOrTurns(t *testing.T) {
 		onSlowDisk(t, 60e6, 0, func(d *slowStore) {
 			busy := d.produce(newTeam("busy"), d.topic("busy", 4, flush), 8, 250_000, 200e6)
 			synced := d.watch(3*time.Second) > 0
-			if hasAge := d.backlog.age() > 0; synced != noTurns || hasAge != noTurns {
+			if hasAge := d.backlog.Age() > 0; synced != noTurns || hasAge != noTurns {
 				d.t.Errorf("mode %d: got writes=%t and age=%t, want %t", flush, synced, hasAge, noTurns)
 			}
 			d.neverWaited(busy)
@@ -348,7 +349,7 @@ func TestWaitsEndIfNoSyncWillCome(t *testing.T) {
 			check("before", false, false)
 			change(l)
 			check("with capacity for one", true, false)
-			time.Sleep(reserveTime)
+			time.Sleep(backlog.ReserveTime)
 			check("after the first has not used its reservation", true, true)
 		}, func(o *Options) { o.MaxUnwrittenBytes = 8 << 20 })
 	}
@@ -357,15 +358,13 @@ func TestWaitsEndIfNoSyncWillCome(t *testing.T) {
 func TestChangingClientIDsShareABacklog(t *testing.T) {
 	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
 		l := d.topic("busy", 1, storage.FlushInterval)[0]
-		for i := range maxRuns + 5 {
+		for i := range backlog.MaxRuns + 5 {
 			d.appendMiB(l, turns.Tenant{User: "ANONYMOUS", ClientID: fmt.Sprint(i)}, 1)
 		}
 		turn, _ := d.AdmitProduce(turns.Tenant{User: "ANONYMOUS", ClientID: "new"}, 1)
 		synctest.Wait()
-		d.backlog.mu.Lock()
-		defer d.backlog.mu.Unlock()
-		if got := len(d.backlog.accounts); got != maxRuns+1 || turn == nil {
-			d.t.Errorf("got %d accounts and turn %v, want %d and a wait", got, turn, maxRuns+1)
+		if got := d.backlog.Stats().Accounts; got != backlog.MaxRuns+1 || turn == nil {
+			d.t.Errorf("got %d accounts and turn %v, want %d and a wait", got, turn, backlog.MaxRuns+1)
 		}
-	}, func(o *Options) { o.MaxUnwrittenBytes = minBacklog })
+	}, func(o *Options) { o.MaxUnwrittenBytes = backlog.MinBytes })
 }

@@ -42,7 +42,7 @@ type queuedCommit struct {
 func (c *commitQueues) sync(l *Log, amongMany bool) error {
 	if !l.mayShareFlush() {
 		if l.hasLargeAppend() {
-			l.writeEarly(l.store.backlog.mainWriter(l))
+			l.writeEarly(l.backlog.MainWriter())
 		}
 		return l.sync(true)
 	}

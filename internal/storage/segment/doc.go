@@ -111,16 +111,13 @@
 //
 // # Sharing the disk
 //
-// An fsync waits behind all that is in the disk's queue, and adds its whole file to it. Three rules
-// keep a tenant that outruns the disk from delaying the syncs of others:
+// An fsync waits behind all that is in the disk's queue, and adds its whole file to it. So large reads
+// and writes go to the disk in steps, for which tenants take turns (turns.Disk). A log is written in
+// that way before its fsync (early_write.go). So are the cleaner's files, and fetches of what is not
+// cached (cold_read.go).
 //
-//  1. Large reads and writes go to the disk in steps, for which tenants take turns (turns.Disk). A
-//     log is written in that way before its fsync, and as soon as it has a few steps (early_write.go).
-//     So are the cleaner's files, and fetches of what is not cached (cold_read.go).
-//  2. A tenant's producers wait while it has more unwritten bytes than the disk writes for it in half
-//     an interval (admission.go).
-//  3. They also wait while one of its syncs is half an interval late, unless it has few unsynced
-//     bytes. That lets the sync of a single busy log reach its end.
+// Each log reports its appends, writes and syncs to package backlog. That package decides which logs
+// are written early, and whose producers wait.
 //
 // An early write makes nothing durable, and no sync relies on it. But the kernel reports a failed
 // write only once, so an early write holds syncMu, and its error takes the log offline.
@@ -176,7 +173,7 @@
 //
 // Store.propsMu follows Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
-// come last. backlog.mu precedes only the locks of Store.turns. A slot of Store.turns or
+// come last. The backlog precedes only the locks of Store.turns. A slot of Store.turns or
 // Store.syncs is taken between Log.syncMu and Log.mu.
 // Three paths go against this order and use TryLock: fileCache locks a segment to
 // close it, producer.Limiter locks another log to evict a producer, and a syncGroup

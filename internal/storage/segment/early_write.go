@@ -11,78 +11,6 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// earlySteps is the number of steps from which a log is written without waiting for its sync.
-const earlySteps = 4
-
-func (r *run) isLarge(limits backlogLimits) bool { return r.unwritten >= earlySteps*limits.Step }
-
-func (a *account) writesAllEarly(limits backlogLimits) bool { return a.unwritten >= limits.early }
-
-// offer queues the run for an early write, unless its log is about to be written anyway.
-func (r *run) offer(limits backlogLimits) {
-	l := r.log
-	if r.unwritten == 0 || l.backlog.writing || !l.takesTurns() || l.cfg.Load().Flush == storage.FlushAlways {
-		return
-	}
-	if r.inToWrite == nil {
-		r.inToWrite = r.account.toWrite.PushBack(r)
-	}
-	if r.isLarge(limits) && !r.account.writesAllEarly(limits) {
-		r.account.toWrite.MoveToFront(r.inToWrite)
-	}
-}
-
-func (r *run) withdraw() {
-	if r.inToWrite != nil {
-		r.account.toWrite.Remove(r.inToWrite)
-		r.inToWrite = nil
-	}
-}
-
-// startWrites starts the early writes of a. Small runs cost the disk an operation each, so they wait
-// for their sync until the tenant reaches limits.early. The caller holds mu.
-func (b *backlog) startWrites(a *account, limits backlogLimits) {
-	for a.toWrite.Len() > 0 && a.writes <= limits.Depth {
-		r := a.toWrite.Front().Value.(*run)
-		if !r.isLarge(limits) && !a.writesAllEarly(limits) {
-			return
-		}
-		r.withdraw()
-		if r.log.backlog.writing { // endWrite offers it again
-			continue
-		}
-		r.log.backlog.writing = true
-		if a.writes == 0 {
-			b.writing++
-		}
-		a.writes++
-		go func() {
-			if !b.store.startTask() { // the shutdown syncs the log
-				return
-			}
-			defer b.store.endTask()
-			r.log.writeEarly(r.tenant())
-			b.endWrite(a, r.log)
-		}()
-	}
-}
-
-func (b *backlog) endWrite(a *account, l *Log) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	l.backlog.writing = false
-	a.writes--
-	if a.writes == 0 {
-		b.writing--
-	}
-	limits := b.limits()
-	for _, r := range l.backlog.runs {
-		r.offer(limits)
-		b.startWrites(r.account, limits)
-	}
-	b.advance(a)
-}
-
 // owner returns whose turns the topic's background work takes.
 func (l *Log) owner() turns.Tenant {
 	name := l.cfg.Load().Holding.Tenant()
@@ -116,12 +44,12 @@ func (l *Log) catchUp() {
 	}
 	start := time.Now()
 	little := l.store.turns.Speed().Step
-	for l.unwritten() > little && time.Since(start) < 2*l.store.o.lateAfter() {
+	for l.unwritten() > little && time.Since(start) < 2*l.store.backlog.LateAfter() {
 		if time.Since(start) > maxChase {
-			l.store.backlog.markLate(l)
+			l.backlog.MarkLate()
 		}
 		passStart := time.Now()
-		l.writePass(l.store.backlog.mainWriter(l))
+		l.writePass(l.backlog.MainWriter())
 		speed := l.store.turns.Speed()
 		little = speed.Step
 		// A short pass is mostly the disk's latency, so another one would leave just as much. Beside a
@@ -146,7 +74,7 @@ func (l *Log) writePass(payer turns.Tenant) {
 	report := func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.store.backlog.setUnwritten(l, payer, unwrittenOf(l.unsyncedSegments()))
+		l.backlog.Written(payer, unwrittenOf(l.unsyncedSegments()))
 		return l.failed.Load() == nil
 	}
 	l.mu.Lock()

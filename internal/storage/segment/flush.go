@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage"
 )
 
@@ -67,7 +68,7 @@ func (f *flusher) flushUntilOnTime(ctx context.Context, phase int) {
 	for late := true; late && ctx.Err() == nil; {
 		start := time.Now()
 		f.flush(phase)
-		if time.Since(start) > minSlack {
+		if time.Since(start) > backlog.MinSlack {
 			f.store.noteContention()
 		}
 		late = time.Since(start) >= f.store.o.FlushInterval
@@ -88,7 +89,7 @@ func (f *flusher) flush(phase int) {
 			// A sync from here would take the log's next batch out of its group.
 			l.flushing.Store(false)
 		case l.hasLargeAppend():
-			writer := f.store.backlog.mainWriter(l)
+			writer := l.backlog.MainWriter()
 			large[writer] = append(large[writer], l)
 		default:
 			ready = append(ready, l)

@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
@@ -44,7 +45,7 @@ type Log struct {
 
 	waiters storage.WaiterSet
 	commit  committer
-	backlog logBacklog
+	backlog *backlog.Partition
 
 	syncMu       orderedMutex // held during a sync or an early write; taken before mu
 	mu           sync.Mutex
@@ -183,7 +184,7 @@ func (l *Log) logger() *zap.Logger {
 // fail takes the log offline. The first error wins.
 func (l *Log) fail(err error) {
 	if l.failed.CompareAndSwap(nil, &failure{err}) {
-		l.store.backlog.remove(l, math.MaxInt64)
+		l.backlog.Remove(math.MaxInt64)
 		l.waiters.Wake()
 	}
 }
@@ -208,7 +209,7 @@ func (l *Log) Configure(c storage.Config) {
 	l.usage.SetHolding(c.Holding)
 	l.countUsage()
 	if c.Flush == storage.FlushOS { // no sync will come
-		l.store.backlog.remove(l, math.MaxInt64)
+		l.backlog.Remove(math.MaxInt64)
 	}
 	if l.state != nil {
 		l.producers.SetHolding(c.Holding)

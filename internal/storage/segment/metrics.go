@@ -36,7 +36,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 func (s *Store) registerBacklog(reg prometheus.Registerer) {
 	metric.With(reg).GaugeFunc("kaasd_storage_oldest_unsynced_seconds",
 		"Age of the oldest record that awaits a sync, or 0. Records under log.flush=os await none.",
-		func() float64 { return s.backlog.age().Seconds() })
+		func() float64 { return s.backlog.Age().Seconds() })
 	metric.With(reg).GaugeFunc("kaasd_storage_flush_interval_seconds",
 		"The value of log.flush.interval.ms, in seconds.", s.o.FlushInterval.Seconds)
 }

@@ -31,6 +31,7 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 	s.live = true
 	if !o.NoTurns {
 		s.turns = turns.NewDisk()
+		s.backlog = s.newBacklog()
 	}
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)
@@ -86,7 +87,7 @@ func newStore(o Options, log *zap.Logger) *Store {
 		dirty:     map[*Log]struct{}{},
 		lost:      map[kafka.TopicPartition]*checkpointEntry{},
 	}
-	s.backlog = backlog{store: s, accounts: map[turns.Tenant]*account{}}
+	s.backlog = s.newBacklog()
 	return s
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
 )
@@ -88,7 +89,7 @@ func (r *replacement) write(p []byte) error {
 // writeEarly keeps the final sync from putting a whole segment in the disk's queue.
 func (r *replacement) writeEarly() error {
 	s := r.l.store
-	if !r.l.takesTurns() || r.size-r.sent < earlySteps*s.turns.Speed().Step {
+	if !r.l.takesTurns() || r.size-r.sent < backlog.EarlySteps*s.turns.Speed().Step {
 		return nil
 	}
 	from := r.sent

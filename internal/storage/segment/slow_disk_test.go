@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
@@ -129,11 +130,8 @@ func onSlowDisk(t *testing.T, rate float64, latency time.Duration, test func(*sl
 		stopStore()
 		flusher.Wait()
 		d.work.Wait()
-		if n, age := len(d.backlog.accounts), d.backlog.age(); n != 0 || age != 0 || d.backlog.writing+d.backlog.held != 0 {
-			t.Errorf("the idle store has %d accounts and a record of age %v, want none", n, age)
-		}
-		if d.backlog.unwritten != 0 {
-			t.Errorf("the idle store has %d unwritten bytes, want 0", d.backlog.unwritten)
+		if stats, age := d.backlog.Stats(), d.backlog.Age(); stats != (backlog.Stats{}) || age != 0 {
+			t.Errorf("the idle store has %+v and a record of age %v, want nothing", stats, age)
 		}
 	})
 }
@@ -212,13 +210,9 @@ func (d *slowStore) watch(length time.Duration, teams ...*team) float64 {
 	}
 	before := d.slow.moved()
 	for start := time.Now(); time.Since(start) < length; time.Sleep(20 * time.Millisecond) {
-		d.backlog.mu.Lock()
 		for _, m := range teams {
-			if a := d.backlog.accounts[m.writer]; a != nil && a.runs.Len() > 0 {
-				m.age = max(m.age, time.Since(a.runs.Front().Value.(*run).since))
-			}
+			m.age = max(m.age, d.backlog.AgeOf(m.writer))
 		}
-		d.backlog.mu.Unlock()
 	}
 	return float64(d.slow.moved()-before) / length.Seconds()
 }

@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/limit/turns/backlog"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
@@ -54,7 +55,7 @@ type Store struct {
 	disk      *disk
 	syncs     *turns.Slots // limits concurrent fsyncs
 	turns     *turns.Disk  // for large reads and writes; nil if tenants take no turns
-	backlog   backlog
+	backlog   *backlog.Backlog
 	journal   vfs.Journal // nil if logs cannot share a flush
 	queues    commitQueues
 	cold      *semaphore.Weighted // limits concurrent reads of old segments
@@ -126,6 +127,7 @@ func (l *Log) adoptID(id kafka.TopicID) error {
 // newLog returns an unloaded log. Its retention is unlimited until it is configured.
 func (s *Store) newLog(tp kafka.TopicPartition, id kafka.TopicID) *Log {
 	l := &Log{store: s, tp: tp, id: id, serial: s.serials.Add(1), syncMu: make(orderedMutex, 1)}
+	l.backlog = s.backlog.NewPartition(backlogLog{l})
 	l.cfg.Store(&unconfigured)
 	l.firstUnstable.Store(producer.Stable)
 	return l

@@ -91,7 +91,7 @@ func (l *Log) syncTenant() turns.Tenant {
 	if l.tp.IsInternal() {
 		return turns.Urgent
 	}
-	return l.store.backlog.mainWriter(l)
+	return l.backlog.MainWriter()
 }
 
 // requeueJob restores the dirty flags after a transient error. Such errors come from
@@ -101,7 +101,7 @@ func (l *Log) requeueJob(j syncJob, err error) error {
 	l.dirDirty = l.dirDirty || j.dirDirty
 	l.parentDirty = l.parentDirty || j.parentDirty
 	l.store.markDirty(l)
-	l.store.backlog.postpone(l)
+	l.backlog.Postpone(l.end.Load())
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return l.report("sync", err)
 	}
@@ -122,7 +122,7 @@ func (l *Log) takeJob(active bool) syncJob {
 	}
 	if active && l.recoveryPoint < j.end {
 		j.active = j.last
-		l.store.backlog.beginSync(l, j.end)
+		l.backlog.BeginSync(j.end)
 	}
 	l.dirDirty, l.parentDirty = false, false
 	return j
@@ -209,7 +209,7 @@ func syncFile(fsys vfs.FS, name string) error {
 // visible. The caller holds mu.
 func (l *Log) finishJob(j syncJob) int64 {
 	l.recoveryPoint = max(l.recoveryPoint, j.end)
-	l.store.backlog.remove(l, l.recoveryPoint)
+	l.backlog.Remove(l.recoveryPoint)
 	l.pending = append([]sealed(nil), l.pending[len(j.pending):]...)
 	for _, s := range j.pending {
 		s.seg.pin(false)

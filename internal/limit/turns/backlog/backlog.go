@@ -1,0 +1,104 @@
+package backlog
+
+import (
+	"container/list"
+	"sync"
+	"time"
+
+	"kaasd/internal/limit/turns"
+)
+
+// Disk tells how fast a disk is. *turns.Disk measures that.
+type Disk interface {
+	Speed() turns.DiskSpeed
+}
+
+// Options are fixed at New.
+type Options struct {
+	Disk              Disk          // if nil, nothing is written early and nobody waits
+	FlushInterval     time.Duration // log.flush.interval.ms
+	MaxUnwrittenBytes int64         // of all tenants together
+}
+
+// Backlog has an account for each tenant with unsynced bytes. It is safe for concurrent use.
+type Backlog struct {
+	o Options
+
+	mu        sync.Mutex
+	accounts  map[turns.Tenant]*account // those with runs or requests; the zero Tenant never waits
+	writing   int                       // accounts with early writes in progress
+	held      int                       // accounts with held set
+	unwritten int64                     // the sum of all accounts
+}
+
+// account is the backlog of one tenant.
+type account struct {
+	writer    turns.Tenant
+	runs      list.List // of *run, the oldest first
+	toWrite   list.List // the runs that an early write can take, the next one first
+	unsynced  int64     // bytes
+	unwritten int64     // those of them that have not been sent to the disk
+	late      int       // runs with late set
+	writes    int       // early writes in progress
+
+	waiting  list.List // of *heldRequest, in order of arrival
+	reserved int64     // bytes of the requests whose wait has just ended
+	held     bool      // a request has waited since the account was last below half of its limit
+}
+
+// New returns an empty Backlog.
+func New(o Options) *Backlog { return &Backlog{o: o, accounts: map[turns.Tenant]*account{}} }
+
+// advance acts on a change of a, and forgets a if it is idle. The caller holds mu.
+func (b *Backlog) advance(a *account) {
+	if b.o.Disk != nil {
+		limits := b.bounds()
+		b.startWrites(a, limits)
+		b.admitWaiting(a, limits)
+		stillBusy := a.held && a.writesAllEarly(limits)
+		b.setHeld(a, stillBusy || a.waiting.Len() > 0)
+	}
+	if a.runs.Len() == 0 && a.writes == 0 && a.waiting.Len() == 0 && a.reserved == 0 {
+		delete(b.accounts, a.writer)
+	}
+}
+
+// Age returns how long the oldest unsynced batch has waited.
+func (b *Backlog) Age() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	var age time.Duration
+	for _, a := range b.accounts {
+		for e := a.runs.Front(); e != nil; e = e.Next() { // postponed runs are out of order
+			age = max(age, now.Sub(e.Value.(*run).since))
+		}
+	}
+	return age
+}
+
+// AgeOf is Age for the batches of one writer.
+func (b *Backlog) AgeOf(writer turns.Tenant) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.accounts[writer]
+	if a == nil || a.runs.Len() == 0 {
+		return 0
+	}
+	return time.Since(a.runs.Front().Value.(*run).since)
+}
+
+// Stats are the totals of a Backlog. All are 0 once every log is synced.
+type Stats struct {
+	Accounts  int
+	Writing   int   // accounts with early writes in progress
+	Held      int   // accounts whose producers have recently waited
+	Unwritten int64 // bytes
+}
+
+// Stats returns the current totals.
+func (b *Backlog) Stats() Stats {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return Stats{Accounts: len(b.accounts), Writing: b.writing, Held: b.held, Unwritten: b.unwritten}
+}

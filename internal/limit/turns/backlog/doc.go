@@ -1,0 +1,17 @@
+// Package backlog bounds what each tenant has appended to a disk's logs and is not yet synced.
+//
+// It holds the rules and does no I/O. A log reports what it has appended, written and synced
+// (Partition), and writes when it is asked to (Log). Three rules keep a tenant that outruns the disk
+// from delaying the syncs of others:
+//
+//  1. A log is written before its sync as soon as it has EarlySteps steps, and all logs of a tenant
+//     are once the tenant reaches half of its limit (early_write.go).
+//  2. A tenant's producers wait while it has more unwritten bytes than the disk writes for it in half
+//     a flush interval (admission.go).
+//  3. They also wait while one of its syncs is half an interval late, unless it has few unsynced
+//     bytes. That lets the sync of a single busy log reach its end.
+//
+// Bytes count for their writer, because an operator often creates the topics of several teams.
+//
+// Backlog.mu follows the locks of a log, and precedes only those of Options.Disk.
+package backlog

@@ -1,0 +1,67 @@
+package backlog
+
+// EarlySteps is the number of steps from which a log is written without waiting for its sync.
+const EarlySteps = 4
+
+func (r *run) isLarge(limits bounds) bool { return r.unwritten >= EarlySteps*limits.Step }
+
+func (a *account) writesAllEarly(limits bounds) bool { return a.unwritten >= limits.early }
+
+// offer queues the run for an early write, unless its log is about to be written anyway.
+func (r *run) offer(limits bounds) {
+	if r.unwritten == 0 || r.partition.writing || !r.partition.log.WritesEarly() {
+		return
+	}
+	if r.inToWrite == nil {
+		r.inToWrite = r.account.toWrite.PushBack(r)
+	}
+	if r.isLarge(limits) && !r.account.writesAllEarly(limits) {
+		r.account.toWrite.MoveToFront(r.inToWrite)
+	}
+}
+
+func (r *run) withdraw() {
+	if r.inToWrite != nil {
+		r.account.toWrite.Remove(r.inToWrite)
+		r.inToWrite = nil
+	}
+}
+
+// startWrites starts the early writes of a. Small runs cost the disk an operation each, so they wait
+// for their sync until the tenant reaches limits.early. The caller holds mu.
+func (b *Backlog) startWrites(a *account, limits bounds) {
+	for a.toWrite.Len() > 0 && a.writes <= limits.Depth {
+		r := a.toWrite.Front().Value.(*run)
+		if !r.isLarge(limits) && !a.writesAllEarly(limits) {
+			return
+		}
+		r.withdraw()
+		if r.partition.writing { // endWrite offers it again
+			continue
+		}
+		r.partition.writing = true
+		if a.writes == 0 {
+			b.writing++
+		}
+		a.writes++
+		go func() {
+			r.partition.log.WriteEarly(r.tenant(), func() { b.endWrite(a, r.partition) })
+		}()
+	}
+}
+
+func (b *Backlog) endWrite(a *account, p *Partition) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p.writing = false
+	a.writes--
+	if a.writes == 0 {
+		b.writing--
+	}
+	limits := b.bounds()
+	for _, r := range p.runs {
+		r.offer(limits)
+		b.startWrites(r.account, limits)
+	}
+	b.advance(a)
+}
