@@ -1,4 +1,3 @@
-// Package turns shares the CPU, the disk, or a few slots such as decoders or fsync threads, among tenants.
 package turns
 
 import (
