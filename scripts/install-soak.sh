@@ -1,6 +1,7 @@
 #!/bin/bash
 # Provides what the sandboxed tests of "make soak" need in .cache. It starts no service and registers no emulator.
 #
+#   coredns/      CoreDNS, for the kubelet's pods
 #   docker/       Debian's Docker Engine, unpacked
 #   debian-root/  the root file system of a Debian with systemd
 #   network/      ip and nft, unpacked with their libraries
@@ -27,6 +28,7 @@ unpack() {
 unpack_emulator() { unpack qemu-user-static && find usr/bin ! -type d ! -name qemu-aarch64-static -delete; }
 
 provide network unpack nftables libnftables1 libnftnl11 libmnl0 libxtables12 libjansson4 libedit2 iproute2 libbpf1 libelf1 libbsd0
+download coredns conda_packages coredns
 provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
