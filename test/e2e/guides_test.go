@@ -19,7 +19,7 @@ const guideShell = `set -euo pipefail
 stop() { if [ -n "${broker:-}" ]; then kill "$broker"; wait "$broker"; broker=; fi; }
 trap stop EXIT
 kaasd() {
-  if [ "$1" = init ]; then "$BINARY" init --listen "$listen" "${@:2}"; return; fi
+  if [ "$1" = init ]; then unset KAASD_LISTENERS; "$BINARY" init --listen "$listen" "${@:2}"; return; fi
   if [ "$1" != start ]; then "$BINARY" "$@"; return; fi
   stop
   : >broker.log
@@ -66,14 +66,15 @@ func TestGuides(t *testing.T) {
 	const restartAfterEdits = `sed() { command sed "$@"; kaasd start kaasd.yaml; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
+	longRun := regexp.MustCompile(`--duration 1[25]s`)
 	// TestResticBackupOutlivesTheDisk and the package docker run these blocks.
 	elsewhere := regexp.MustCompile(`\b(restic|rclone|sudo) |/mnt/backups`)
 	for _, guide := range []struct {
 		page, setup string // "page#Heading" selects one section
 		want        []string
 	}{
-		{"README#Share a broker among teams", realKafkaConfigs, []string{
-			`namespace +true`, `created topic orders`, `Completed updating config`, `produced .*\(14\.0 MiB\)`, `\nloader +shop +1 `,
+		{"README#Share a broker among teams", "", []string{
+			`wrote shop\.properties`, `namespace +true`, `\nproduce +\S+ \S+ +1\.0 MiB/s +throttled \d+% of the time`,
 		}},
 		{"getting-started", defaults + realKafkaTools, []string{
 			`producer_byte_rate +none +-> 1 MiB/s`, `produce +1 MiB/s +user +override`, `added alice`,
@@ -82,6 +83,7 @@ func TestGuides(t *testing.T) {
 			`Completed updating config for user ANONYMOUS`, `user-principal 'alice' are .*consumer_byte_rate=2097152.0`, steadyRate(),
 			`produced .* throttled for`, `produced 1 record to orders`, `alice +1 MiB/s +2 MiB/s`, `connection +50/s +ip-default`,
 			`kaasd_group_lag\{group="billing",topic="orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
+			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +1\.0 MiB/s`,
 		}},
 		{"security", "", []string{
 			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
@@ -119,7 +121,7 @@ func TestGuides(t *testing.T) {
 					script += block[2]
 				}
 			}
-			runGuide(t, strings.ReplaceAll(script, "--duration 15s", "--duration 3s"), guide.want...)
+			runGuide(t, longRun.ReplaceAllString(script, "--duration 3s"), guide.want...)
 		})
 	}
 }

@@ -23,3 +23,20 @@ func ShellBlock(t testing.TB, page, text string) string {
 	t.Fatalf("%s has no commands with %q", page, text)
 	return ""
 }
+
+// ShellSection returns all shell blocks of a page's section, whose heading begins with "## ".
+func ShellSection(t testing.TB, page, heading string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(Root(), page))
+	Must(t, err)
+	_, section, _ := strings.Cut(string(content), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var script strings.Builder
+	for _, match := range shellBlock.FindAllStringSubmatch(section, -1) {
+		script.WriteString(match[1])
+	}
+	if script.Len() == 0 {
+		t.Fatalf("%s has no commands under %q", page, heading)
+	}
+	return script.String()
+}

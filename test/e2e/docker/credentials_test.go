@@ -13,10 +13,15 @@ import (
 
 const scrape = "curl -fsS localhost:9404/metrics"
 
+func containerOfREADME(t *testing.T) string {
+	t.Helper()
+	return harness.ShellSection(t, "README.md", "Throttle a client with Kafka's tools")
+}
+
 func testREADME(t *testing.T) {
 	c := newCheckout(t)
 	removeAfter(t, "kaasd")
-	output := c.run(steps(t, "README.md", "docker run "))
+	output := c.run(containerOfREADME(t))
 	t.Log(output)
 	throttled := regexp.MustCompile(`throttle_seconds_total\{.*"alice".*\} [0.]*[1-9]`)
 	if !throttled.MatchString(output) {
@@ -61,7 +66,7 @@ func testRestoreOfREADME(t *testing.T) {
 	recipe := func(text string) string {
 		return strings.ReplaceAll(steps(t, "docs/backup.md", text), "/mnt/backups", c.dir)
 	}
-	readme := "id() { echo 1000; }\n" + steps(t, "README.md", "docker run ")
+	readme := "id() { echo 1000; }\n" + containerOfREADME(t)
 	c.run("docker volume rm -f kaasd-records; install -d -o 1000 -g 1000 users")
 	c.run(readme)
 	const read = "kaasd topic consume orders --command-config alice.properties >records; wc -l <records; sort records | cksum"
