@@ -53,7 +53,9 @@ var (
 // a tenant raises the format.
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
-	formats := map[string]newFormat{"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}}
+	formats := map[string]newFormat{
+		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {},
+	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
 			if version != harness.NewestRelease {
