@@ -325,6 +325,7 @@ func (s *backupSite) checkQuotas() {
 func (s *backupSite) checkRclone() {
 	restic := regexp.MustCompile(`(?m)^.*restic backup.*\n`)
 	script := restic.ReplaceAllLiteralString(s.block("restic backup"), s.block("rclone sync"))
+	script = regexp.MustCompile(`(?m)^restic (.*\|\|\n)?.*\n`).ReplaceAllLiteralString(script, "")
 	s.shell("rclone mkdir backup:kaasd\n" + s.block("echo 0"))
 	for _, topic := range []string{"fifth", "sixth"} {
 		harness.CreateTopic(s.t, []string{s.Address}, topic, 1, nil)

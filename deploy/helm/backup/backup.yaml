@@ -41,8 +41,12 @@ spec:
                   rm -rf "$copy"
                   trap 'rm -rf "$copy"' EXIT
                   kaasd storage backup --link "$copy"
-                  (cd "$copy" && restic backup --host kaasd --ignore-ctime .)
+                  restic unlock || true # the stale lock of a killed prune would stop all backups
+                  (cd "$copy" && restic backup --host kaasd --tag kaasd-hourly --ignore-ctime .)
                   kaasd storage mark-uploaded "$copy"
+                  rm -rf "$copy"
+                  restic forget --host kaasd --tag kaasd-hourly --keep-hourly 24 --keep-daily 30 --keep-monthly 12 --prune ||
+                    echo "warning: the backup is complete, but old snapshots were not pruned" >&2
               env:
                 - {name: KAASD_DATA_DIR, value: /var/lib/kaasd/data}
                 - {name: RESTIC_CACHE_DIR, value: /tmp/restic}
