@@ -155,35 +155,39 @@ func (w *Watcher) send(trigger Trigger) {
 // until the next poll.
 func (w *Watcher) rearm() resolution {
 	now := resolve(w.path)
-	for try := 0; try < 3 && (w.armed == nil || !now.same(w.armedFor)); try++ {
-		if w.arm(now); w.armed == nil {
-			return now
-		}
-		now = resolve(w.path)
+	if w.options.PollOnly || (w.armed != nil && now.same(w.armedFor)) {
+		return now
 	}
+	var err error
+	for range 3 {
+		tried := now
+		err = w.arm(tried)
+		// A failure is final only if the path is unchanged. Kubernetes, for one, deletes
+		// the old directory just after it has swapped the link.
+		now = resolve(w.path)
+		if now.same(tried) {
+			break
+		}
+	}
+	w.report(err)
 	return now
 }
 
 // arm watches all directories of t, or none on error.
-func (w *Watcher) arm(t resolution) {
-	if w.options.PollOnly {
-		return
-	}
+func (w *Watcher) arm(t resolution) error {
 	w.disarm()
 	n, err := w.open()
 	if err != nil {
-		w.report(err)
-		return
+		return err
 	}
 	for dir := range t.dirs {
 		if err := n.Add(dir); err != nil {
 			n.Close()
-			w.report(err)
-			return
+			return err
 		}
 	}
 	w.armed, w.armedFor = n, t
-	w.report(nil)
+	return nil
 }
 
 func (w *Watcher) disarm() {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -217,6 +218,54 @@ func TestPollingWithoutInotify(t *testing.T) {
 		s.event(s.file)
 		s.expect("event", s.advance(time.Second), TriggerWatch)
 	})
+}
+
+// vanishing is a notifier whose directories must exist.
+type vanishing struct{ notifier }
+
+func (v vanishing) Add(dir string) error {
+	if _, err := os.Stat(dir); err != nil {
+		return err
+	}
+	return v.notifier.Add(dir)
+}
+
+// Kubernetes swaps the link ..data, and deletes its old target, between the resolution and the watch.
+func TestDirectoryThatVanishesBeforeItIsWatched(t *testing.T) {
+	for swaps, watching := range []bool{true, true, true, false} {
+		withFixture(t, func(s *fixture) {
+			version := 0
+			swap := func() {
+				old := filepath.Join(s.dir, strconv.Itoa(version))
+				version++
+				dir := filepath.Join(s.dir, strconv.Itoa(version))
+				link := filepath.Join(s.dir, "..data")
+				err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(dir+"/c.json", make([]byte, version), 0o600),
+					os.Symlink(dir, link+"_tmp"), os.Rename(link+"_tmp", link), os.RemoveAll(old))
+				if err != nil {
+					t.Error(err)
+				}
+			}
+			swap()
+			open := s.w.open
+			s.w = New(filepath.Join(s.dir, "..data", "c.json"), s.w.options)
+			s.w.open = func() (notifier, error) {
+				if version <= swaps {
+					swap()
+				}
+				n, err := open()
+				return vanishing{n}, err
+			}
+			s.run()
+			defer s.stop()
+			if !slices.Equal(s.reported, []bool{watching}) {
+				t.Errorf("%d swaps: got the reports %v, want only %t", swaps, s.reported, watching)
+			}
+			if swaps > 0 {
+				s.expect("the new version", s.advance(0), TriggerPoll)
+			}
+		})
+	}
 }
 
 func TestDeadNotifierIsReplaced(t *testing.T) {
