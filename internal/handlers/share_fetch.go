@@ -22,6 +22,7 @@ import (
 // Differs from Kafka:
 //   - Quotas are checked before records are acquired, so a throttled request uses no
 //     delivery attempt. Its acknowledgements are still applied and reported.
+//   - The empty offsets within a batch are not acquired.
 //   - A fetch that only the member's own acknowledgements can unblock returns early.
 //   - A group that does not exist is SHARE_SESSION_NOT_FOUND. So is one whose coordinator
 //     has moved or is unavailable, because the sessions are kept there.

@@ -133,10 +133,21 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 	}
 	p.records = slice.Records
 	scan, err := share.NewScan(read, slice, records)
+	if err != nil {
+		return err
+	}
+	if bytes := scan.SparseBytes(); bytes > 0 {
+		if err := f.c.reserve(bytes, smallFetch); err != nil {
+			return err
+		}
+		if err := scan.FindGaps(slice.Records); err != nil {
+			return err
+		}
+	}
 	if scan.To > scan.From {
 		p.scan = &scan
 	}
-	return err
+	return nil
 }
 
 // acquire reserves quota for found bytes and then locks the records that it covers. It

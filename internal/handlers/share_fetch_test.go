@@ -33,6 +33,61 @@ func TestShareFetchSendsOnlyAcquiredBatches(t *testing.T) {
 	})
 }
 
+// produceSparse appends a batch as a copy that keeps offsets does. It has a gap of each size, with a
+// run of records between two gaps.
+func (r *shareFixture) produceSparse(c record.Codec, base int64, run int, gaps ...int32) {
+	builder := record.NewBuilder(c).Skip(gaps[0])
+	for _, gap := range gaps[1:] {
+		for range run {
+			builder.Add(1, nil, make([]byte, 5000))
+		}
+		builder.Skip(gap)
+	}
+	b := builder.Batch()
+	b.Stamp(base, -1)
+	req := produceTo("t", kafka.TopicID{}, 0, -1, b)
+	req.TopicData[0].PartitionData[0].KeepOffsets = true
+	var resp message.ProduceResponse
+	r.connect(plainListener).get(kafka.KeyProduce, 9, req, &resp)
+	if code := resp.Responses[0].PartitionResponses[0].ErrorCode; code != kafka.NoError {
+		r.t.Fatalf("produce: %s", code)
+	}
+}
+
+func TestShareFetchPassesGapsWithinBatches(t *testing.T) {
+	for _, c := range []record.Codec{record.None, record.Gzip} {
+		runShare(t, func(t *testing.T, r *shareFixture) {
+			r.produceSparse(c, 0, 20, 100, 100, 100_000, 50)
+			r.produceSparse(c, 100_310, 1, 0, 0)
+			r.produceSparse(c, 100_311, 1, 1, 1)
+			a := r.join("a")
+			a.req.MaxRecords, a.req.ShareAcquireMode = 15, acquireRecords
+			a.expect("100-114x1")
+			a.ack(100, 114, share.Accept).expect("115-119x1 220-229x1")
+			a.ack(115, 119, share.Accept).ack(220, 229, share.Accept).expect("230-239x1")
+			a.ack(230, 239, share.Accept).expect("100240-100254x1")
+			a.ack(100_240, 100_254, share.Accept).expect("100255-100259x1")
+			resp := a.ack(100_255, 100_259, share.Accept).expect("100310-100310x1 100312-100312x1")
+			if got := len(values(t, resp.Responses[0].Partitions[0].Records.Bytes)); got != 2 {
+				t.Errorf("got %d records, want only those of the last two batches", got)
+			}
+			a.ack(100_310, 100_310, share.Accept).ack(100_312, 100_312, share.Accept).expect("")
+			r.expectProgress(100_314, 0)
+		})
+	}
+}
+
+// A gap does not end a batch at the lock limit, or the member would get the batch several times.
+func TestShareFetchCompletesABatchWithGaps(t *testing.T) {
+	runShare(t, func(t *testing.T, r *shareFixture) {
+		r.produceSparse(record.None, 0, 2, 1_000_000, 10_000, 1_000_000, 0)
+		a := r.join("a")
+		a.req.MaxRecords = 1
+		a.expect("1000000-1000001x1 1010002-1010003x1")
+		a.ack(1_000_000, 1_000_001, share.Accept).ack(1_010_002, 1_010_003, share.Accept).expect("2010004-2010005x1")
+	})
+}
+
 func TestShareLastAttemptIsAloneAndFinal(t *testing.T) {
 	runShare(t, func(_ *testing.T, r *shareFixture) {
 		r.configure("share.delivery.count.limit", "3")

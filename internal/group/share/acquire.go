@@ -189,15 +189,30 @@ func (a *acquisition) takeBatches(p *partition, batches []Batch) {
 	}
 }
 
-// takeBatch acquires the available offsets of a batch. It reports false if a limit
-// ends the acquisition.
+// takeBatch acquires the available records of a batch, and archives the gaps that it
+// reaches. It reports false if a limit ends the acquisition.
 func (a *acquisition) takeBatch(p *partition, b Batch) (complete bool) {
-	for from := b.From; ; {
-		run, found := p.nextAvailable(from, b.To)
+	before := a.Records
+	from := b.From
+	for _, gap := range b.Gaps {
+		if !a.takeOffsets(p, from, gap.From, a.Records > before) {
+			return false
+		}
+		p.archive(gap.From, gap.To)
+		from = gap.To
+	}
+	return a.takeOffsets(p, from, b.To, a.Records > before)
+}
+
+// takeOffsets is takeBatch for offsets without a gap. begun is set if the fetch has
+// earlier records of their batch.
+func (a *acquisition) takeOffsets(p *partition, from, to int64, begun bool) (complete bool) {
+	for {
+		run, found := p.nextAvailable(from, to)
 		if !found {
 			return true
 		}
-		n := a.allowance(p, run)
+		n := a.allowance(p, run, begun)
 		if n <= 0 {
 			return false
 		}
@@ -215,7 +230,7 @@ func (a *acquisition) takeBatch(p *partition, b Batch) (complete bool) {
 }
 
 // allowance returns how many offsets of an available run the limits permit.
-func (a *acquisition) allowance(p *partition, run span) int64 {
+func (a *acquisition) allowance(p *partition, run span, begun bool) int64 {
 	n := run.to - run.from
 	window := a.hard
 	if a.limits.Strict {
@@ -225,7 +240,7 @@ func (a *acquisition) allowance(p *partition, run span) int64 {
 	switch inFlight := run.from - p.start; {
 	case run.from < p.end():
 		return n
-	case inFlight >= a.soft:
+	case inFlight >= a.soft && !begun:
 		return 0
 	default:
 		return min(n, window-inFlight)

@@ -8,7 +8,7 @@
 //	available -> acquired   a fetch locks the record and counts a delivery
 //	acquired  -> available  release, lock expiry, or the end of the session
 //	acquired  -> done       accept, reject, or any of the above at the delivery limit
-//	available -> done       marker, aborted record, or removed from the log
+//	available -> done       marker, aborted record, gap in a batch, or removed from the log
 //
 // A fetch has three steps, so that the group is not locked while the log is read or a
 // quota is checked. Group.Locate returns where to read, NewScan lists the batches

@@ -106,6 +106,14 @@ func (f *fixture) scan(member string) *Scan {
 	for _, b := range f.batches {
 		if b.To > s.From {
 			b.From = max(b.From, s.From)
+			var gaps []OffsetRange
+			for _, gap := range b.Gaps {
+				if gap.To > b.From {
+					gaps = append(gaps, OffsetRange{max(gap.From, b.From), gap.To})
+				}
+			}
+			b.Gaps = nil
+			b.setGaps(gaps)
 			s.add(b)
 		}
 	}

@@ -22,10 +22,25 @@ type Scan struct {
 type Batch struct {
 	From, To    int64
 	Size        int
-	Deliverable bool // false for markers, aborted batches and empty batches
+	Deliverable bool // false for markers, aborted batches and batches without records
+	// Gaps are ascending offsets without records. A coordinator of 0.6.0 or earlier ignores them.
+	Gaps []OffsetRange
+
+	sparse bool // it is deliverable, and its header has fewer records than offsets
 }
 
-// NewScan reads batch headers until they cover maxRecords deliverable offsets. slice is
+func (b Batch) deliverableOffsets() int64 {
+	if !b.Deliverable {
+		return 0
+	}
+	n := b.To - b.From
+	for _, gap := range b.Gaps {
+		n -= gap.To - gap.From
+	}
+	return n
+}
+
+// NewScan reads batch headers until they cover maxRecords deliverable records. slice is
 // the result of read, which must have AtLeast1 set.
 func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, error) {
 	s := Scan{From: read.Offset}
@@ -33,17 +48,21 @@ func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, er
 		s.To = ReadableEnd(slice.Offsets, read.Committed)
 		return s, nil
 	}
+	var records int64
 	for header, err := range slice.Records.Headers() {
 		if err != nil {
 			return Scan{}, err
 		}
-		s.add(Batch{
+		b := Batch{
 			From:        max(header.BaseOffset(), s.From),
 			To:          header.NextOffset(),
 			Size:        int(header.Size()),
 			Deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted),
-		})
-		if s.Records >= maxRecords || len(s.Batches) == maxScanBatches {
+		}
+		b.sparse = b.Deliverable && header.Count() <= header.LastOffsetDelta()
+		s.add(b)
+		records += min(b.deliverableOffsets(), int64(header.Count()))
+		if records >= maxRecords || len(s.Batches) == maxScanBatches {
 			break
 		}
 	}
@@ -54,9 +73,7 @@ func (s *Scan) add(b Batch) {
 	s.Batches = append(s.Batches, b)
 	s.To = b.To
 	s.Bytes += b.Size
-	if b.Deliverable {
-		s.Records += b.To - b.From
-	}
+	s.Records += b.deliverableOffsets()
 }
 
 func isAborted(b record.Batch, aborted []storage.AbortedTxn) bool {

@@ -1,6 +1,8 @@
 package share
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"kaasd/internal/codec/record"
@@ -28,6 +30,46 @@ func TestOnlyBatchesOfTheAbortedTransactionAreSkipped(t *testing.T) {
 		b.Stamp(tt.offset, 0)
 		if got := isAborted(b, aborted); got != tt.want {
 			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
+// An offset that is wrongly taken for a gap is archived and never delivered.
+func TestGapsAreExactlyTheOffsetsWithoutARecord(t *testing.T) {
+	for seed := range uint64(300) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		builder := record.NewBuilder(record.Codec(rng.IntN(2)))
+		var empty []int64
+		const base, end = 100, 120
+		from := base + rng.Int64N(end-base)
+		for offset := int64(base); offset < end; offset++ {
+			if offset == base+int64(seed%20) || rng.IntN(2) == 0 {
+				builder.Add(0, nil, []byte("value"))
+				continue
+			}
+			builder.Skip(1)
+			if offset >= from {
+				empty = append(empty, offset)
+			}
+		}
+		b := builder.Batch()
+		b.Stamp(base, 0)
+		gaps := gapsIn(b, from, maxScanGaps)
+		var got []int64
+		for _, gap := range gaps {
+			for offset := gap.From; offset < gap.To; offset++ {
+				got = append(got, offset)
+			}
+		}
+		if !slices.Equal(got, empty) {
+			t.Fatalf("seed %d: got the gaps %v, want the offsets %v", seed, gaps, empty)
+		}
+		if got := gapsIn(b, from, 2); !slices.Equal(got, gaps[:min(2, len(gaps))]) {
+			t.Errorf("seed %d: got %v, want the first two of %v", seed, got, gaps)
+		}
+		b[len(b)-2]++
+		if got := gapsIn(b, from, maxScanGaps); got != nil {
+			t.Errorf("seed %d: got %v in a damaged batch, want none", seed, got)
 		}
 	}
 }

@@ -52,6 +52,16 @@ func (s *simulation) step(member string) {
 		records, deliverable := 1+s.rng.IntN(8), s.rng.IntN(5) > 0
 		s.produce(int64(records), deliverable)
 		s.model = append(s.model, slices.Repeat([]modelRecord{{done: !deliverable}}, records)...)
+		b := &s.batches[len(s.batches)-1]
+		for offset := b.From; deliverable && n < 5 && offset < b.To; offset++ {
+			gap := OffsetRange{offset, min(offset+s.rng.Int64N(3), b.To)}
+			if gap.To > gap.From {
+				b.Gaps = append(b.Gaps, gap)
+			}
+			for ; offset < gap.To; offset++ {
+				s.model[offset].done = true
+			}
+		}
 	case n < 55 && s.scans[member] == nil:
 		s.scans[member] = s.scan(member)
 	case n < 55:
