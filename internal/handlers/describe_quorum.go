@@ -12,12 +12,13 @@ const quorumTopic = "__cluster_metadata"
 // controller is the only voter and is always caught up.
 //
 // Differs from Kafka: there is no controller listener, so the address is that of the
-// listener that received the request.
+// listener that received the request. A member of a namespace needs no permission, because
+// consoles take a denial for an offline cluster. It gets -1 for the log's offsets.
 func (h *Handlers) describeQuorum(c *call, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
 	resp := &message.DescribeQuorumResponse{
 		ErrorMessage: new(string), Topics: []message.DescribeQuorumResponseTopic{}, Nodes: []message.DescribeQuorumResponseNode{},
 	}
-	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
+	if err := c.authorizeListing(kafka.OpDescribe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
 		return resp, nil
 	}
@@ -36,11 +37,14 @@ func (h *Handlers) describeQuorum(c *call, req *message.DescribeQuorumRequest) (
 }
 
 func (c *call) quorum(topic string, index int32) message.DescribeQuorumResponsePartition {
-	if topic != quorumTopic || index != 0 {
+	if c.localTopic(topic) != quorumTopic || index != 0 {
 		err := kafka.Errorf(kafka.UnknownTopicOrPartition, "only partition 0 of %s has a quorum", quorumTopic)
 		return message.DescribeQuorumResponsePartition{PartitionIndex: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
 	now, end := c.now.UnixMilli(), c.h.Metadata.End()
+	if c.names != nil {
+		end = -1 // it counts the changes of all tenants
+	}
 	controller := c.h.Cluster.Controller()
 	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(c.controller()), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
 	return message.DescribeQuorumResponsePartition{

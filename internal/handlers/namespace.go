@@ -59,10 +59,11 @@ var namespaceRules = byKey(map[namespaceRule][]kafka.APIKey{
 		kafka.KeyStreamsGroupHeartbeat, kafka.KeyStreamsGroupDescribe, kafka.KeyStreamsGroupTopologyDescriptionUpdate,
 		kafka.KeyInitProducerID, kafka.KeyAddPartitionsToTxn, kafka.KeyAddOffsetsToTxn, kafka.KeyTxnOffsetCommit, kafka.KeyEndTxn,
 		kafka.KeyDescribeTransactions, kafka.KeyListTransactions,
+		kafka.KeyDescribeQuorum,
 	},
 	clusterWide: {
 		kafka.KeyWriteTxnMarkers, kafka.KeyAlterReplicaLogDirs, kafka.KeyElectLeaders, kafka.KeyAlterPartitionReassignments,
-		kafka.KeyDescribeQuorum, kafka.KeyUpdateFeatures,
+		kafka.KeyUpdateFeatures,
 	},
 })
 
@@ -172,8 +173,9 @@ func (c *call) embeddedNames(protocolType string) *namespace.Namespace {
 	return c.names
 }
 
-// authorizeListing checks op on the cluster for an API that lists topics or groups. A member of a
-// namespace needs no permission, and the handler must leave out what mayList rejects.
+// authorizeListing checks op on the cluster for an API that only reads. A member of a namespace
+// needs no permission, so the handler must leave out what mayList rejects, and all else that shows
+// what other tenants do.
 func (c *call) authorizeListing(op kafka.Operation) error {
 	if c.names != nil && c.memberOf(c.image, op) != nil {
 		return nil

@@ -147,6 +147,8 @@ func TestMemberReadsWhatConsolesNeed(t *testing.T) {
 	wantList(t, "after a DENY rule", []string{describeBroker(member, "1", "num.partitions")}, "31")
 	expect := member.send(kafka.KeyDescribeLogDirs, 4, &message.DescribeLogDirsRequest{}).message.(*message.DescribeLogDirsResponse)
 	wantList(t, "log directories after it", []kafka.Code{expect.ErrorCode}, noRight)
+	quorum := member.send(kafka.KeyDescribeQuorum, 2, &message.DescribeQuorumRequest{}).message.(*message.DescribeQuorumResponse)
+	wantList(t, "quorum after it", []kafka.Code{quorum.ErrorCode}, noRight)
 }
 
 func TestAdminOfANamespaceSharesTopics(t *testing.T) {
