@@ -29,6 +29,14 @@ type Cluster struct {
 	Logs    []Log           `json:"logs"` // those that are not online come first
 
 	Differences []Difference `json:"differences,omitempty"`
+	FastCommits FastCommits  `json:"fast_commits"`
+}
+
+// FastCommits says whether the responding broker commits small batches through etcd.
+type FastCommits struct {
+	State  string `json:"state"`            // off, on or paused
+	Reason string `json:"reason,omitempty"` // of a pause, as in kaasd_cluster_fast_commit_fallbacks_total
+	Detail string `json:"detail,omitempty"` // the reason in words
 }
 
 // Difference is a setting or file on which other brokers disagree with the responding one.

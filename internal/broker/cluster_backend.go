@@ -39,10 +39,11 @@ type clusterBackend struct {
 	checks    *peercheck.Checker
 	quotas    []service
 	tenants   *tenant.Cluster
+	fast      *fastCommits
 }
 
 func newClusterBackend(b *Broker) (backend, error) {
-	b.cfg.Storage.Flush = storage.FlushAlways // every acknowledgement waits for the bucket
+	b.cfg.Storage.Flush = storage.FlushAlways // every acknowledgement waits for a commit
 	return &clusterBackend{b: b}, nil
 }
 
@@ -72,6 +73,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	stores := heartbeat.Options{KV: store, Bucket: bucket, Lease: cfg.Lease}
 	c.heartbeat = heartbeat.New(stores, b.log, b.reg)
 	c.kv, c.bucket = c.heartbeat.KV(), c.heartbeat.Bucket()
+	c.fast = newFastCommits(c, store, bucket)
 	if c.store, err = remote.New(c.storeOptions(), b.log, b.reg); err != nil {
 		return &BadSetting{"data.dir", err}
 	}
@@ -136,6 +138,7 @@ func (c *clusterBackend) storeOptions() remote.Options {
 	o.KV, o.Bucket, o.Dir, o.Budgets = c.kv, c.bucket, cfg.DataDir, cfg.Budgets()
 	o.Expiry = cfg.Storage.Expiry
 	o.NoTurns = !cfg.Turns.Disk()
+	o.Fast = c.fast.options()
 	o.SaveMetadata = func(ctx context.Context) error { return c.b.metadata.Save(ctx) } // opened after the store
 	switch {
 	case cfg.Storage.FS != nil:
@@ -162,6 +165,7 @@ func (c *clusterBackend) services() (first, last []service) {
 			{"deletion settings", c.runDeletionSettings},
 			{"heartbeat", c.heartbeat.Run},
 			{"disk monitor", c.store.MonitorDisk},
+			{"fast commits", c.fast.run},
 		}, c.quotas, c.etcd)
 }
 

@@ -28,7 +28,9 @@ func (b *Broker) clusterStatus() (admin.Cluster, iter.Seq[admin.Log], error) {
 	m := b.Member()
 	state := m.State()
 	c := admin.Cluster{ClusterID: m.ID(), NodeID: int32(m.Self()), Serving: m.Serving(), Brokers: brokerStatuses(state)}
-	c.Differences = differenceStatuses(b.backend.(*clusterBackend).checks.Differences())
+	backend := b.backend.(*clusterBackend)
+	c.Differences = differenceStatuses(backend.checks.Differences())
+	c.FastCommits = backend.fast.status()
 	return c, b.logStatuses(state, int32(m.Identity().Shards)), nil
 }
 

@@ -63,6 +63,7 @@ func (c *clusterBackend) etcdServices(store kv.Store) []service {
 	maintain := func(ctx context.Context) error {
 		server.Maintain(ctx, etcd.Maintenance{
 			Retention:    c.b.cfg.Cluster.Etcd.HistoryRetention,
+			WatchSpace:   c.b.cfg.Cluster.Fast.Rate > 0,
 			IsController: func() bool { return c.member.Serving() && c.member.Controller().Leader == c.member.Self() },
 		})
 		return nil

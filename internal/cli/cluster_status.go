@@ -83,6 +83,12 @@ func (a *app) printCluster(c admin.Cluster) {
 	a.printLine("cluster %s: %s, %s, %d coordinator shards; %d without a leader, %d moving", c.ClusterID,
 		output.Count(len(c.Brokers), "broker", "brokers"), output.Count(c.Counts.Partitions, "partition", "partitions"),
 		c.Counts.Shards, c.Counts.Leaderless, c.Counts.Moving)
+	switch fast := c.FastCommits; {
+	case fast.Detail != "":
+		a.printLine("fast commits on broker %d: %s, because %s", c.NodeID, fast.State, fast.Detail)
+	case fast.State != "": // an earlier release does not say
+		a.printLine("fast commits on broker %d: %s", c.NodeID, fast.State)
+	}
 	a.printLine("")
 	output.Table(a.out, "", clusterBrokerRows(c))
 	if len(c.Logs) > 0 {

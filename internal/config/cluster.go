@@ -70,6 +70,9 @@ func clusterSettings() []Setting {
 			func(c *Config) *time.Duration { return &c.Cluster.WALInterval }).
 			help("minimum time between uploads that are not full; a longer one saves requests and adds latency; "+
 				"auto is twice the average upload time, from 25ms to 100ms"),
+		sizeSetting("cluster.fast.commit.rate", 0, remote.MaxFastRate, func(c *Config) *int64 { return &c.Cluster.Fast.Rate }, formatSize).
+			help("experimental: bytes per second of small batches that all brokers together may acknowledge through etcd, before the bucket has them; "+
+				"at most 1MiB; once it has been above 0, the cluster cannot go back to 0.6.0"),
 		sizeSetting("cluster.cache.bytes", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }, formatSize).
 			help("disk space in data.dir for recent and cached records; at least 64MiB"),
 		intSetting("cluster.shards", 1, 1024, func(c *Config) *int { return &c.Cluster.Shards }).

@@ -11,6 +11,8 @@ func TestSizesAndTimesAcceptUnits(t *testing.T) {
 	for _, s := range Settings() {
 		var text string
 		switch {
+		case s.Key == "cluster.fast.commit.rate":
+			text = "1MiB"
 		case s.Type == TypeSize, configunit.IsSize(s.Key):
 			text = "64MiB"
 		case strings.HasSuffix(s.Key, "lock.duration.ms"): // at most an hour
@@ -48,5 +50,16 @@ func TestUnitsBecomeKafkasNumbers(t *testing.T) {
 	}
 	if got := c.retentionMillis(); got != 86400000 {
 		t.Errorf("the check for shortened retention reads %v ms, want 86400000", got)
+	}
+}
+
+func TestFastCommitRateNamesItsLimit(t *testing.T) {
+	_, err := Load(Sources{root: t.TempDir(), Flags: map[string]string{"cluster-fast-commit-rate": "2MiB"}})
+	if err == nil || !strings.Contains(err.Error(), "between 0 and 1048576") {
+		t.Errorf("got %v, want the limit", err)
+	}
+	c, err := Load(Sources{root: t.TempDir(), Flags: map[string]string{"cluster-fast-commit-rate": "1MiB"}})
+	if err != nil || !strings.Contains(strings.Join(c.clusterWarnings(), ""), "no effect: cluster.fast.commit.rate") {
+		t.Errorf("on a single node: got the error %v, or no warning that the setting has no effect", err)
 	}
 }

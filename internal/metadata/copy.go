@@ -27,6 +27,9 @@ const (
 // OpenShared has returned. It does no I/O if there is no new change.
 func (s *Store) Save(ctx context.Context) error { return s.shared.log.Save(ctx) }
 
+// Saved reports whether Save has nothing to write.
+func (s *Store) Saved() bool { return s.shared.log.Saved() }
+
 // awaitsBucket reports whether the commit of a change waits for Save. Quota changes must
 // be quick, and a recovery skips enough producer IDs.
 func awaitsBucket(c Change) bool {

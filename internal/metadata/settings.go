@@ -61,6 +61,7 @@ type GroupSettings struct {
 func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 	text := func(name string) string { return m.TopicValue(name, overrides) }
 	number := func(name string) int64 { return parseLong(text(name)) }
+	limits := func(name string) bool { return overrides[name] != "" && number(name) != math.MaxInt64 }
 	s := TopicSettings{
 		MaxMessageBytes: int(number("max.message.bytes")),
 		Compression:     text("compression.type"),
@@ -70,6 +71,7 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 	}
 	s.Log = storage.Config{
 		Flush:              m.flush(number("flush.messages"), number("flush.ms")),
+		OwnFlush:           limits("flush.messages") || limits("flush.ms"),
 		SegmentBytes:       number("segment.bytes"),
 		SegmentAge:         milliseconds(number("segment.ms")),
 		IndexIntervalBytes: int(number("index.interval.bytes")),

@@ -14,12 +14,16 @@
 // batches that were never acknowledged. Recover keeps such a batch unless it conflicts
 // with one that may have been.
 //
+// Fast commits are the exception: the bucket can lack the last two seconds of them. Each log is
+// then a prefix of what was acknowledged. Transactions and offset commits never use them.
+//
 //  1. The metadata is the newest copy and the journal after it. It has the topic of every
 //     committed batch; see package sharedlog.
 //  2. Each log starts from its newest complete manifest. Even one that was never
 //     published describes only committed batches.
 //  3. Each WAL is read up to its first missing object, and each log is extended up to its
-//     first gap. Where epochs overlap, the higher one wins.
+//     first gap. Where epochs overlap, the higher one wins. A batch that was inherited from
+//     etcd can be in several WALs, with the same epoch and offset.
 //  4. A transaction that is open in a partition or group ends as the transaction logs
 //     say, and is aborted if they hold no decision. A decision is written after all its
 //     data is committed, and dropped after all its markers are, so none is torn.

@@ -33,6 +33,10 @@ const (
 	heartbeatWait = 2*registry.HeartbeatInterval + quietTime
 )
 
+// fastCommitWarning is given without evidence of a loss, because a lost suffix leaves no trace.
+const fastCommitWarning = "this cluster has used fast commits, so up to two seconds of acknowledged records may be missing " +
+	"from each partition, and their offsets will be used again; restart all producers and consumers"
+
 var errRunning = errors.New("brokers are still writing to the bucket (check cluster.etcd.endpoints, and stop all brokers first)")
 
 // Recovery is the result of Recover.
@@ -56,9 +60,8 @@ type recoverer struct {
 	report    Recovery
 }
 
-// Recover fills an empty etcd from the bucket, which holds every acknowledged record. The
-// package comment describes the steps. The cluster gets a new token, so that brokers
-// reject an old copy of etcd.
+// Recover fills an empty etcd from the bucket. The package comment describes the steps. The
+// cluster gets a new token, so that brokers reject an old copy of etcd.
 func Recover(ctx context.Context, o Options) (Recovery, error) {
 	run, err := newRun(ctx, o, recoverOperation)
 	if err != nil {
@@ -91,6 +94,10 @@ func (r *recoverer) survey(ctx context.Context) error {
 		return fmt.Errorf("etcd holds an unfinished recovery of cluster %s from another bucket (check cluster.s3.bucket)", r.job.Identity.ID)
 	}
 	r.old = id
+	if id.Version >= registry.FastCommitVersion {
+		r.minVersion = registry.FastCommitVersion // a repeated run must warn too
+		r.warn("%s", fastCommitWarning)
+	}
 	if err := r.checkQuiet(ctx); err != nil {
 		return err
 	}

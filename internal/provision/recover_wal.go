@@ -139,7 +139,10 @@ func (s *walScan) add(d wal.Directory) {
 
 // chooseTail selects the batches that continue the log's manifest, and sorts batches.
 func (r *recoverer) chooseTail(l *recoveredLog, batches []walBatch) {
-	slices.SortStableFunc(batches, func(a, b walBatch) int { return cmp.Compare(a.header.LeaderEpoch(), b.header.LeaderEpoch()) })
+	// An epoch's last batches can be in a successor's WAL, which has inherited them from etcd.
+	slices.SortStableFunc(batches, func(a, b walBatch) int {
+		return cmp.Or(cmp.Compare(a.header.LeaderEpoch(), b.header.LeaderEpoch()), cmp.Compare(a.header.BaseOffset(), b.header.BaseOffset()))
+	})
 	// A later epoch that began at offset 0 shows that the cluster never used the manifest.
 	// One that lacks segments is of no use if the WALs still hold the whole log.
 	whole, _ := manifestChoice{}.tail(batches)
@@ -165,7 +168,7 @@ func (m manifestChoice) covers(header record.Batch) bool {
 }
 
 // tail returns the batches that follow the manifest, and the first one after a gap, if
-// there is any. batches are sorted by epoch.
+// there is any. batches are sorted by epoch and offset.
 //
 // Each owner began at the committed end of the log. Whatever a lower epoch has from that
 // offset on was therefore written after the fence, and never acknowledged.

@@ -55,6 +55,8 @@ type Result struct {
 
 // run is one attempt at a job.
 type run struct {
+	minVersion int // of the new cluster, whatever its metadata needs
+
 	o           Options
 	job         job
 	image       *metadata.Image
@@ -105,7 +107,7 @@ func (r *run) finish(ctx context.Context, more ...metadata.Change) error {
 		return err
 	}
 	identity := r.job.Identity
-	identity.Version = registry.VersionFor(r.image.Format())
+	identity.Version = max(registry.VersionFor(r.image.Format()), r.minVersion)
 	return registry.Publish(ctx, r.o.KV, r.o.Bucket, identity)
 }
 

@@ -102,7 +102,7 @@ type owner struct {
 	moving       atomic.Bool
 }
 
-func startSimCluster(t *testing.T, d *dice, store *kvtest.Memory, bucket *objecttest.Memory) *simCluster {
+func startSimCluster(t *testing.T, d *dice, fastRate int64, store *kvtest.Memory, bucket *objecttest.Memory) *simCluster {
 	c := &simCluster{dice: d, t: t, kv: store, bucket: bucket, options: remote.DefaultOptions(), owners: map[storage.Partition]*owner{}}
 	c.ctx, c.cancel = context.WithCancel(t.Context())
 	t.Cleanup(c.crash)
@@ -119,6 +119,7 @@ func startSimCluster(t *testing.T, d *dice, store *kvtest.Memory, bucket *object
 		c.options.WALInterval = remote.AutoWALInterval
 	}
 	c.options.GCDelay = time.Duration(d.roll(3)) * time.Second
+	c.options.Fast.Rate = fastRate
 	c.keep(groupShard)
 	return c
 }
@@ -152,6 +153,15 @@ func (c *simCluster) startBroker() *simBroker {
 	b.meta = openMetadata(c.t, store, bucket)
 	o := c.options
 	o.KV, o.Bucket, o.FS, o.Dir, o.SaveMetadata = store, bucket, vfs.Memory(), "/data", b.meta.Save
+	if o.Fast.Rate > 0 {
+		o.Fast.Brokers, o.Fast.Bucket = func() int { return 2 }, b.bucket
+		o.Fast.Obstacle = func() remote.Fallback {
+			if !b.meta.Saved() {
+				return remote.FallbackMetadata
+			}
+			return ""
+		}
+	}
 	var err error
 	b.store, err = remote.New(o, zap.NewNop(), nil)
 	must(c.t, err)

@@ -22,6 +22,7 @@ import (
 	"kaasd/internal/storage/fault"
 	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/internal/storage/object/objecttest"
+	"kaasd/internal/storage/remote"
 	"kaasd/internal/tenant"
 	"kaasd/internal/txn"
 	"kaasd/test/soak"
@@ -37,6 +38,7 @@ type history struct {
 	*simCluster
 
 	offsets      [2][]int64           // by partition of events and sequence
+	durable      [2]int               // how many of them a recovery must return
 	transactions [2][]*simTransaction // by protocol version
 	topics       []*simTopic
 }
@@ -56,16 +58,18 @@ type simTopic struct {
 // loses etcd or restores a snapshot of it at random moments. A seed fixes the rolls of the dice, but not who gets them.
 func TestSimulatedHistories(t *testing.T) {
 	soak.NeverRaced(t)
-	for seed := range soak.Runs(12, 1000) {
+	for seed := range soak.Runs(16, 1600) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { simulate(t, &dice{rng: rand.New(rand.NewPCG(seed, 0))}) })
+			// With the last rate, a log uses both etcd and the bucket.
+			fastRate := []int64{0, 0, remote.MaxFastRate, 4 << 10}[seed%4]
+			synctest.Test(t, func(t *testing.T) { simulate(t, &dice{rng: rand.New(rand.NewPCG(seed, 0))}, fastRate) })
 		})
 	}
 }
 
-func simulate(t *testing.T, d *dice) {
-	h := &history{simCluster: startSimCluster(t, d, kvtest.NewMemory(), objecttest.NewMemory())}
+func simulate(t *testing.T, d *dice, fastRate int64) {
+	h := &history{simCluster: startSimCluster(t, d, fastRate, kvtest.NewMemory(), objecttest.NewMemory())}
 	_, err := openMetadata(t, h.kv, h.bucket).Commit(t.Context(), metadata.TopicCreated{Name: "events", ID: events[0].ID, Partitions: 2})
 	must(t, err)
 	for _, p := range events {
@@ -73,7 +77,7 @@ func simulate(t *testing.T, d *dice) {
 	}
 	for range 3 {
 		h.runClients()
-		h.simCluster = startSimCluster(t, d, h.recover(h.emptyEtcd()), h.bucket)
+		h.simCluster = startSimCluster(t, d, fastRate, h.recover(h.emptyEtcd()), h.bucket)
 		h.verify()
 	}
 	h.crash()
@@ -159,7 +163,10 @@ func (h *history) attempt(requests func(context.Context) error) bool {
 	return true
 }
 
-// produce is an idempotent producer with three batches in flight. It is never restarted.
+func (h *history) fast() bool { return h.options.Fast.Rate > 0 }
+
+// produce is an idempotent producer with three batches in flight. It is never restarted, but
+// sends again what a recovery has lost of its fast commits.
 func (h *history) produce(index int) {
 	for pause(h.ctx, h.upTo(200*time.Millisecond)) {
 		h.attempt(func(ctx context.Context) error {
@@ -184,7 +191,17 @@ func (h *history) produce(index int) {
 					return err
 				}
 				h.offsets[index] = append(h.offsets[index], appended.BaseOffset)
+				if !h.fast() {
+					h.durable[index]++
+				}
 			}
+			if !h.fast() || h.roll(4) > 0 {
+				return nil
+			}
+			if err := o.Sync(ctx); err != nil {
+				return err
+			}
+			h.durable[index] = len(h.offsets[index])
 			return nil
 		})
 	}
@@ -362,7 +379,9 @@ func (h *history) verify() {
 			equal(h.t, "next idempotent record", value, fmt.Sprint(len(idempotent)))
 			idempotent = append(idempotent, offsets[i])
 		}
+		h.offsets[index] = h.offsets[index][:min(len(h.offsets[index]), max(len(idempotent), h.durable[index]))]
 		acked := h.offsets[index]
+		h.durable[index] = len(acked)
 		if len(idempotent) < len(acked) || !slices.Equal(idempotent[:len(acked)], acked) {
 			h.t.Fatalf("partition %d: got offsets %v, want the acknowledged ones %v", index, idempotent, acked)
 		}
@@ -401,6 +420,10 @@ func (h *history) verifyTopics() {
 			equal(h.t, "the deleted "+topic.Topic+" exists", exists, false)
 		case topic.written && !topic.deleting:
 			values, _ := h.consume(topic.Partition)
+			equal(h.t, "the written "+topic.Topic+" exists", exists, true)
+			if h.fast() && len(values) == 0 {
+				continue
+			}
 			equal(h.t, "records of a new topic", slices.Compact(values), []string{topic.Topic}) // retries may duplicate
 		}
 	}

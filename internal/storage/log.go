@@ -67,6 +67,7 @@ const (
 type Config struct {
 	Flush              Flush
 	FlushMessages      int64         // flush.messages: fsync after this many records; 0 disables
+	OwnFlush           bool          // the topic itself sets flush.messages or flush.ms, which rules out fast commits
 	SegmentBytes       int64         // segment.bytes
 	SegmentAge         time.Duration // segment.ms
 	IndexIntervalBytes int           // index.interval.bytes

@@ -11,7 +11,11 @@ import (
 const (
 	formatVersion = 1
 	// MaxVersion is the highest version of a cluster that this release can serve.
-	MaxVersion = 3
+	MaxVersion = 4
+
+	// FastCommitVersion is the version of a cluster that has turned on fast commits. Unlike the
+	// lower ones, it belongs to no data format.
+	FastCommitVersion = 4
 )
 
 // ErrFormat means that a stored value is corrupt or from a newer release.

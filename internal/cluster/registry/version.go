@@ -10,14 +10,17 @@ import (
 	"kaasd/internal/storage/object"
 )
 
-// VersionFor returns the version of a cluster whose metadata needs a data format. The first
-// version includes storage.Format2, and each later format has added one.
-func VersionFor(f storage.Format) int { return formatVersion + max(0, int(f-storage.Format2)) }
+// VersionFor returns the version of a cluster whose metadata needs a data format.
+func VersionFor(f storage.Format) int { return versionByFormat[f] }
+
+// versionByFormat needs a row for each new format, with a version above FastCommitVersion.
+var versionByFormat = [...]int{1, storage.Format1: 1, storage.Format2: 1, storage.Format3: 2, storage.Format4: 3}
 
 // missingBefore says what a release lacks if it does not know a version.
 var missingBefore = [MaxVersion + 1]string{
 	2: "would ignore stored tenants, a stored broker total and quotas for a client ID prefix",
 	3: "cannot read the tenant keys restricted, protected and self_service, or tenants from tenants.file",
+	4: "would take over a partition without the records of its fast commits",
 }
 
 // CheckVersion returns InvalidConfig if a broker cannot serve a version of the cluster.

@@ -14,6 +14,12 @@ import (
 // snapshotSuffix ends the name of a journal object that begins with a snapshot.
 const snapshotSuffix = "snapshot"
 
+// Saved reports whether Save has nothing to write.
+func (l *Log) Saved() bool {
+	wanted := *l.applying.Load()
+	return !l.saved.Load().before(wanted)
+}
+
 // Save returns once the bucket alone holds every entry that was applied, or being
 // applied, at the time of the call. It does no I/O if there is no new one. Concurrent
 // calls share a write.

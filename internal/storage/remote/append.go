@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"slices"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -42,7 +43,9 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 	case err != nil:
 		return storage.Appended{}, err
 	}
-	return l.write(b, now), nil
+	// KeepOffsets moves a topic, whose source may be deleted as soon as the last batch is acknowledged.
+	exempt := b.Transactional() || l.partition.IsInternal() || l.config.OwnFlush || o.KeepOffsets
+	return l.write(b, now, exempt), nil
 }
 
 // AppendMarker implements storage.Log.
@@ -61,7 +64,7 @@ func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, e
 		return l.complete(storage.Appended{BaseOffset: -1, NextOffset: l.end, AppendTime: -1, Duplicate: true}), nil
 	}
 	content := record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
-	return l.write(record.NewMarker(m.ProducerID, m.ProducerEpoch, content, now.UnixMilli()), now), nil
+	return l.write(record.NewMarker(m.ProducerID, m.ProducerEpoch, content, now.UnixMilli()), now, true), nil
 }
 
 // TxnGuard implements storage.Log.
@@ -88,7 +91,7 @@ func (l *Log) PrepareTxn(producerID int64) (int64, error) {
 	}
 	l.producers.Revoke(producerID)
 	// With the log end offset, the transaction would wait for the batches of other producers.
-	return max(l.tail.end, l.producers.End(producerID)), nil
+	return max(l.tail.high(), l.producers.End(producerID)), nil
 }
 
 // writable is usable for appends. The caller holds mu.
@@ -99,13 +102,18 @@ func (l *Log) writable() error {
 	return l.usable()
 }
 
-// write stamps a checked batch and adds it to the WAL. The caller holds mu.
-func (l *Log) write(b record.Batch, now time.Time) storage.Appended {
+// write stamps a checked batch and adds it to the WAL. An exempt one gets no fast commit.
+// The caller holds mu.
+func (l *Log) write(b record.Batch, now time.Time, exempt bool) storage.Appended {
 	if l.config.AppendTime {
 		b.StampAppendTime(now.UnixMilli())
 	}
 	b.Stamp(l.end, l.epoch)
-	l.session.writer.add(l, b)
+	if object, copied := l.session.writer.add(l, b, exempt); copied {
+		l.tail.copies = append(l.tail.copies, batchCopy{slices.Clone(b), object})
+		l.offerCopies()
+	}
+	l.epochUnmarked = false
 	l.uncommitted += int64(len(b))
 	l.usage.Add(int64(len(b)))
 	l.apply(b, now)

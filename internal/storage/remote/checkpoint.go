@@ -24,14 +24,14 @@ func (l *Log) checkpoint(ctx context.Context) error {
 	defer l.checkpointing.Release(1)
 
 	// Producer state exists only for the log end offset, so the checkpoint ends there
-	// and waits for that offset to be committed.
+	// and waits until the head has committed that offset.
 	l.mu.Lock()
 	c, err := archive.Checkpoint{End: l.end, Producers: l.producers.SnapshotWithIdleTimes()}, l.usable()
 	l.mu.Unlock()
 	if err != nil || c.End == l.archive.State().End {
 		return err
 	}
-	if err := l.Wait(ctx, c.End); err != nil {
+	if err := l.waitStored(ctx, c.End); err != nil {
 		return err
 	}
 	t, _, err := l.snapshot()

@@ -44,12 +44,16 @@ func (s soleOwner) Run(ctx context.Context) (err error) {
 }
 
 func TestContract(t *testing.T) {
-	for name, handOver := range map[string]bool{"failover": false, "handover": true} {
+	for name, v := range map[string]struct {
+		handOver bool
+		fastRate int64
+	}{"failover": {}, "handover": {handOver: true}, "fast commits": {fastRate: MaxFastRate}} {
 		t.Run(name, func(t *testing.T) {
 			storagetest.Run(t, func(t *testing.T) func() storage.Store {
 				c := newCluster(t)
 				c.options.WALInterval = 0
-				return func() storage.Store { return soleOwner{c.open(), handOver} }
+				c.useFastCommits(v.fastRate)
+				return func() storage.Store { return soleOwner{c.open(), v.handOver} }
 			})
 		})
 	}

@@ -17,6 +17,25 @@
 // While no commit succeeds, appends fail with NotEnoughReplicas (see stall.go). Markers,
 // duplicates and reads are not affected.
 //
+// # Fast commits
+//
+// With FastCommits.Rate, a small batch can be committed before its object is stored. The WAL
+// is the same either way. etcd holds only early copies, so nothing is merged or renumbered.
+//
+//  1. Append keeps a copy of the batch if the budget allows it (see fast_budget.go).
+//     Transactional batches, markers, coordinator logs, logs with Config.OwnFlush and appends
+//     with KeepOffsets get none.
+//  2. The next transaction of the commit loop also writes, as one value, the copies that
+//     continue their logs' high watermarks. A copy behind a batch without one waits until
+//     that batch is committed.
+//  3. The high watermarks advance, and readers get the copies from memory.
+//  4. An object with copies is sealed after a second, or at the usual time once it holds a
+//     batch without a copy or somebody waits for it.
+//  5. The transaction that moves the head past all objects of a value deletes the value.
+//
+// A log thus has two ends. Wait and readers use the high watermark. Sync and checkpoints use
+// tail.end, up to which the head covers the log.
+//
 // # Invariants
 //
 // The caller guarantees that a log changes owner only after Release has succeeded or
@@ -34,19 +53,40 @@
 //  5. An object is committed only after Options.SaveMetadata has put the topics of its
 //     batches in the bucket. Package provision can thus rebuild every log without etcd.
 //
+// Fast commits add these.
+//
+//  6. Copies are written only while the fence holds, and each continues the committed part
+//     of its log. Every value is therefore committed, and a gap before one is damage.
+//  7. A value has the same key and bytes in each attempt, and its transaction fails once the
+//     head is higher than the one that it writes. A late attempt cannot bring back a deleted
+//     value. The head is written last, because package heartbeat watches the last key.
+//  8. Each WAL continues its logs without a gap: a new owner adds the batches that it found
+//     only in etcd to its own WAL, with their old epoch, before any append. Whatever the head
+//     has committed is thus in the bucket with all that precedes it in its log.
+//  9. A manifest describes only batches that the head has committed.
+//  10. No copy is committed while the bucket lacks a batch older than two seconds, or while
+//     FastCommits.Obstacle reports a reason. Losing etcd with a broker therefore loses at
+//     most a suffix of two seconds from each log.
+//  11. The first batch of an epoch gets no copy, unless the log is new. The bucket may hold
+//     uncommitted batches of an earlier owner at the same offsets, and only that batch tells
+//     a recovery to drop them.
+//  12. After the session has ended, objects are still uploaded for a few seconds if they hold
+//     copies. The loss of etcd alone therefore loses nothing.
+//
 // Session.Serving only limits how long a broker that has lost its lease serves stale
 // reads. Durability does not depend on it or on any clock.
 //
 // # Takeover
 //
 // Acquire reads the root, loads the manifest and replays the directories of each source
-// from its floor to its head. One compare-and-swap then adds the new owner, drops the
-// sources that held nothing, and proves that the root has not changed. Blocks are
-// downloaded when a reader or the next checkpoint needs them.
+// from its floor to its head. The copies of all sources follow, whatever this broker's own
+// rate is. One compare-and-swap then adds the new owner, drops the sources that held
+// nothing, and proves that the root has not changed. Blocks are downloaded when a reader
+// or the next checkpoint needs them.
 //
-// A gap fails Acquire. So does an unreadable directory, unless a later batch of the log
-// shows that nothing is missing. An unreadable block fails the reads of its batches, and
-// the log rejects appends until a checkpoint succeeds.
+// A gap or an unreadable value fails Acquire. So does an unreadable directory, unless a
+// later batch in a WAL shows that nothing is missing. An unreadable block fails the reads
+// of its batches, and the log rejects appends until a checkpoint succeeds.
 //
 // # Limits
 //

@@ -39,11 +39,13 @@ type Log struct {
 	epochs        storage.Epochs
 	tail          tail
 	end           int64 // log end offset
-	uncommitted   int64 // bytes between the tail and end
+	uncommitted   int64 // bytes between tail.end and end
 	usage         storage.Usage
 	firstUnstable int64
 	changed       chan struct{} // closed by notify; nil without waiting callers
 	scheduled     bool          // known to the scheduler
+	offered       bool          // in the writer's list of logs with copies to commit
+	epochUnmarked bool          // the log had an owner before, and this one has appended nothing
 	retryAt       time.Time     // after a failed checkpoint
 	waitedUntil   time.Time     // when a checkpoint was last put off on purpose
 	releasing     bool          // rejects appends
@@ -65,9 +67,22 @@ func (l *Log) usable() error {
 // so that a handover does not make producers repeat them. Coordinator logs are the
 // exception, because coordinators also rely on Wait before they reveal state.
 func (l *Log) Wait(ctx context.Context, offset int64) error {
+	return l.waitUntil(ctx, func() bool { return offset <= l.tail.high() })
+}
+
+// waitStored is Wait for the bucket. It ends the wait of an object with copies.
+func (l *Log) waitStored(ctx context.Context, offset int64) error {
+	l.mu.Lock()
+	l.hurry()
+	l.mu.Unlock()
+	return l.waitUntil(ctx, func() bool { return offset <= l.tail.end })
+}
+
+// waitUntil calls reached with mu held.
+func (l *Log) waitUntil(ctx context.Context, reached func() bool) error {
 	defer fatal.OnPanic()
 	for {
-		changed, err := l.awaited(offset)
+		changed, err := l.awaited(reached)
 		if changed == nil {
 			return err
 		}
@@ -78,10 +93,10 @@ func (l *Log) Wait(ctx context.Context, offset int64) error {
 }
 
 // awaited returns the result of Wait, or a channel to wait for first.
-func (l *Log) awaited(offset int64) (<-chan struct{}, error) {
+func (l *Log) awaited(reached func() bool) (<-chan struct{}, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	committed := offset <= l.tail.end
+	committed := reached()
 	if committed && !l.partition.IsInternal() {
 		return nil, nil
 	}
@@ -110,13 +125,13 @@ func (l *Log) wake() {
 	l.waiters.Wake()
 }
 
-// Sync implements storage.Log.
+// Sync implements storage.Log. Records are durable once the bucket has them.
 func (l *Log) Sync(ctx context.Context) error {
 	_, o, err := l.snapshot()
 	if err != nil {
 		return err
 	}
-	return l.Wait(ctx, o.End)
+	return l.waitStored(ctx, o.End)
 }
 
 // Watch implements storage.Log.
@@ -143,10 +158,10 @@ func (l *Log) Offsets() storage.Offsets {
 }
 
 func (l *Log) offsets() storage.Offsets {
-	start := l.archive.State().Start
+	start, high := l.archive.State().Start, l.tail.high()
 	return storage.Offsets{
-		Start: start, LastStable: max(start, min(l.firstUnstable, l.tail.end)),
-		HighWatermark: l.tail.end, End: l.end, Epoch: l.epoch,
+		Start: start, LastStable: max(start, min(l.firstUnstable, high)),
+		HighWatermark: high, End: l.end, Epoch: l.epoch,
 	}
 }
 
@@ -180,7 +195,7 @@ func (l *Log) Producers() ([]storage.Producer, error) {
 // storage.Format2.
 func (l *Log) RequireFormat(storage.Format) error { return nil }
 
-// Configure implements storage.Log. The flush settings have no effect.
+// Configure implements storage.Log. Of the flush settings, only OwnFlush has an effect.
 func (l *Log) Configure(c storage.Config) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -191,7 +206,11 @@ func (l *Log) Configure(c storage.Config) {
 }
 
 // Size implements storage.Log.
-func (l *Log) Size() int64 { return l.archive.State().Size + l.tailBytes() }
+func (l *Log) Size() int64 {
+	stored := l.archive.State().Size + l.tailBytes()
+	t, _, _ := l.snapshot()
+	return stored + t.committedCopies().size()
+}
 
 // tailBytes returns the size of the batches that the archive lacks.
 func (l *Log) tailBytes() int64 {
@@ -220,7 +239,7 @@ func (l *Log) close(cause error) {
 func (l *Log) drop(cause error) {
 	l.close(cause)
 	l.mu.Lock()
-	l.tail = tail{start: l.tail.end, end: l.tail.end}
+	l.tail = tail{start: l.tail.end, end: l.tail.end, copiedEnd: l.tail.copiedEnd}
 	l.mu.Unlock()
 	s := l.session
 	s.mu.Lock()

@@ -32,6 +32,7 @@ type Options struct {
 	CheckpointInterval time.Duration // cluster.checkpoint.interval; may be LazyCheckpoints
 	GCDelay            time.Duration // cluster.gc.delay
 	NoTurns            bool          // tenants.turns excludes the disk
+	Fast               FastCommits
 	storage.Expiry
 
 	CacheBytes int64         // cluster.cache.bytes: half for WAL blocks, half for segments

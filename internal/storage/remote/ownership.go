@@ -116,6 +116,17 @@ func (s *session) install(l *Log) error {
 	defer l.mu.Unlock()
 	l.schedule()
 	l.countUsage()
+	if err := s.register(l); err != nil {
+		return err
+	}
+	// Without these, the bucket would have a gap before this owner's batches.
+	for _, b := range l.tail.copies {
+		s.writer.addInherited(l, b.Batch)
+	}
+	return nil
+}
+
+func (s *session) register(l *Log) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

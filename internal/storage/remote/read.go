@@ -39,6 +39,8 @@ func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offse
 		return storage.Slice{}, l.outOfRange(ctx, r.Offset, o)
 	case r.Offset >= limit:
 		return storage.Slice{}, nil
+	case r.Offset >= t.end:
+		return t.readCopies(r, limit), nil
 	}
 	archived := l.archive.State()
 	if r.Offset < max(t.start, archived.Compacted) {
@@ -132,6 +134,15 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 			return found, nil
 		}
 	}
+	for _, b := range t.committedCopies() {
+		if b.MaxTimestamp() < ts {
+			continue
+		}
+		storage.NoteSearched(ctx, b.Batch)
+		if found := storage.FirstSince(b.Batch, ts, o.Start); found.Offset >= 0 {
+			return found, nil
+		}
+	}
 	return storage.NoTimeOffset, nil
 }
 
@@ -141,14 +152,35 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	if err != nil {
 		return storage.NoTimeOffset, err
 	}
-	best := storage.NoTimeOffset
+	var newest record.Batch
+	reached := storage.NoTimeOffset.Timestamp
+	for _, b := range t.committedCopies() {
+		if b.MaxTimestamp() > reached {
+			newest, reached = b.Batch, b.MaxTimestamp()
+		}
+	}
+	best, err := l.maxStoredTimestamp(ctx, &t, o, reached)
+	if err != nil || reached <= best.Timestamp {
+		return best, err
+	}
+	storage.NoteSearched(ctx, newest)
+	if found := storage.NewestIn(newest, o.Start); found.Timestamp > best.Timestamp {
+		best = found
+	}
+	return best, nil
+}
+
+// maxStoredTimestamp is MaxTimestamp for the offsets below t.end. It reads no batch whose
+// timestamps are all below atLeast.
+func (l *Log) maxStoredTimestamp(ctx context.Context, t *tail, o storage.Offsets, atLeast int64) (best storage.TimeOffset, err error) {
+	best = storage.NoTimeOffset
 	newest := entry{maxTimestamp: best.Timestamp}
 	for _, e := range t.unarchived() {
-		if e.maxTimestamp > newest.maxTimestamp {
+		if e.maxTimestamp > newest.maxTimestamp && e.maxTimestamp >= atLeast {
 			newest = e
 		}
 	}
-	if l.archive.Reaches(newest.maxTimestamp) {
+	if l.archive.Reaches(max(newest.maxTimestamp, atLeast)) {
 		if best, err = l.archive.MaxTimestamp(ctx); err != nil {
 			return storage.NoTimeOffset, l.clientError(ctx, err)
 		}

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
+	"kaasd/internal/codec/record"
 	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/wal"
 )
@@ -33,6 +35,7 @@ type replay struct {
 	log    *Log
 	source wal.Source
 	err    error
+	copies []record.Batch // of the source, beyond the log's end after its WAL
 
 	// unread is the damage of a directory that may list batches after the log's end. A
 	// later batch that leaves no gap shows that it does not.
@@ -45,8 +48,10 @@ func newReplayer(s *session) *replayer {
 	return r
 }
 
-// replay adds the batches of the log's next source, and updates request.unread.
+// replay adds the batches in the WAL of the log's next source, sets request.copies, and
+// updates request.unread.
 func (r *replayer) replay(request *replay) error {
+	request.copies = nil
 	if err := r.passes.do(context.Background(), request); err != nil {
 		return err
 	}
@@ -92,6 +97,36 @@ func (r *replayer) replayWAL(incarnation string, requests map[wal.LogID]*replay)
 				}
 			}
 		}
+	}
+	return r.readCopies(incarnation, requests)
+}
+
+// readCopies gives each request the fast commits of its log that the WAL lacks.
+func (r *replayer) readCopies(incarnation string, requests map[wal.LogID]*replay) error {
+	s := r.session
+	var entries []kv.Entry
+	err := s.retry(s.ctx, opCommit, func() (err error) {
+		entries, _, err = s.store.o.KV.List(s.ctx, wal.CopiesPrefix(incarnation))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		list, err := wal.DecodeCopies(e.Value)
+		if err != nil {
+			return fmt.Errorf("key %s: %w", e.Key, err)
+		}
+		for _, c := range list {
+			request := requests[c.Log]
+			if request != nil && c.Batch.NextOffset() > request.log.Offsets().End {
+				request.copies = append(request.copies, slices.Clone(c.Batch))
+			}
+		}
+	}
+	// A key is named after its newest object, so the order of the keys need not be that of a log.
+	for _, request := range requests {
+		slices.SortFunc(request.copies, func(a, b record.Batch) int { return cmp.Compare(a.BaseOffset(), b.BaseOffset()) })
 	}
 	return nil
 }

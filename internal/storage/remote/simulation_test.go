@@ -156,24 +156,27 @@ func TestCrashAtEachStep(t *testing.T) {
 		"paused":          {Delay: late},
 	}
 	for name, crash := range crashes {
-		t.Run(name, func(t *testing.T) {
-			step := int64(1)
-			for crashAt(t, step, crash) {
-				step++
-			}
-			if step < 30 {
-				t.Errorf("the lifecycle made only %d calls", step)
-			}
-		})
+		for _, rate := range []int64{0, MaxFastRate} {
+			t.Run(fmt.Sprint(name, " at rate ", rate), func(t *testing.T) {
+				step := int64(1)
+				for crashAt(t, step, crash, rate) {
+					step++
+				}
+				if step < 30 {
+					t.Errorf("the lifecycle made only %d calls", step)
+				}
+			})
+		}
 	}
 }
 
 // crashAt runs a lifecycle in which the node that makes a given call loses its lease and,
 // unless it is only paused, its network. It reports whether there was such a call.
-func crashAt(t *testing.T, step int64, crash fault.Fault) bool {
+func crashAt(t *testing.T, step int64, crash fault.Fault, fastRate int64) bool {
 	var calls atomic.Int64
 	simulate(t, func(c *cluster) {
 		c.options.CheckpointInterval, c.options.GCDelay = 500*time.Millisecond, 0
+		c.useFastCommits(fastRate)
 		w := &workload{cluster: c, pick: func() *node {
 			n := c.start()
 			decide := func() fault.Fault {
@@ -201,7 +204,7 @@ func crashAt(t *testing.T, step int64, crash fault.Fault) bool {
 }
 
 func TestRandomFaults(t *testing.T) {
-	for seed := range soak.Runs(8, 500) {
+	for seed := range soak.Runs(9, 750) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(c *cluster) {
 				c.options.CheckpointInterval, c.options.GCDelay = 200*time.Millisecond<<(seed%5), 0
@@ -211,6 +214,7 @@ func TestRandomFaults(t *testing.T) {
 				if seed%2 == 1 {
 					c.options.CacheBytes = 64 << 10
 				}
+				c.useFastCommits([]int64{0, MaxFastRate, mixedRate}[seed%3])
 				pick := unreliableNodes(c, seed)
 				var wg sync.WaitGroup
 				for index := range int32(4) {

@@ -52,13 +52,18 @@ func (list entries) size() (bytes int64) {
 // tail indexes the committed batches of a log that have no checkpoint, and some before
 // them. Slice elements are never overwritten, so a copy is a consistent snapshot.
 type tail struct {
-	start, end int64 // offsets of batches; end is the high watermark
+	start, end int64 // offsets of batches; the head has committed all below end
 	batches    entries
 	archived   int   // leading batches that a checkpoint covers
 	bytes      int64 // of the other batches
 
 	// aborted has the transactions with a marker at or after start, committed or not.
 	aborted []storage.AbortedTxn
+
+	// copies has those batches from end on that have a copy. The ones below copiedEnd are
+	// committed, and have no gap.
+	copies    copies
+	copiedEnd int64
 }
 
 func (t *tail) add(b *block, position int64, header record.Batch) {

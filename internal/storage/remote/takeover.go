@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/remote/archive"
@@ -89,30 +90,65 @@ func (l *Log) restore() error {
 
 // claim replays the sources and adds this broker to them.
 func (l *Log) claim() error {
-	next := wal.Root{Manifest: l.root.Manifest}
-	l.inheritedEnd = l.Offsets().End
+	needed := make([]bool, len(l.root.Sources))
+	copies := make([][]record.Batch, len(l.root.Sources))
 	request := &replay{log: l}
-	for _, source := range l.root.Sources {
+	for i, source := range l.root.Sources {
 		if source == l.source() { // only Delete drops a log and leaves its source behind
 			return errDeleted
 		}
 		request.source = source
+		end := l.Offsets().End
 		if err := l.session.replayer.replay(request); err != nil {
 			return err
 		}
-		if end := l.Offsets().End; end > l.inheritedEnd {
-			l.inheritedEnd, next.Sources = end, append(next.Sources, source)
-		}
+		needed[i] = l.Offsets().End > end
+		copies[i] = request.copies
 	}
 	// Serving the log now could give the offsets of acknowledged records to new ones.
 	if request.unread != nil {
 		return request.unread
 	}
+	// The copies follow all WALs, because a later source's WAL can have those of an earlier one.
+	next := wal.Root{Manifest: l.root.Manifest}
+	for i, source := range l.root.Sources {
+		added, err := l.inheritCopies(source, copies[i])
+		if err != nil {
+			return err
+		}
+		if needed[i] || added {
+			next.Sources = append(next.Sources, source)
+		}
+	}
 	l.mu.Lock()
+	l.inheritedEnd = l.end
+	l.epochUnmarked = l.root.revision != 0
 	l.epochs = l.epochs.With(l.epoch, l.end)
 	l.mu.Unlock()
 	next.Sources = append(next.Sources, l.source())
 	return l.writeRoot(next)
+}
+
+// inheritCopies adds those of a source's fast commits that follow the log's end.
+func (l *Log) inheritCopies(source wal.Source, list []record.Batch) (added bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, b := range list {
+		if b.NextOffset() <= l.end {
+			continue
+		}
+		if b.BaseOffset() != l.end {
+			return false, fmt.Errorf("%w: the log ends at offset %d, but the keys under %s continue at %d",
+				wal.ErrCorrupt, l.end, wal.CopiesPrefix(source.Incarnation), b.BaseOffset())
+		}
+		l.epochs = l.epochs.With(b.LeaderEpoch(), l.end)
+		l.tail.copies = append(l.tail.copies, batchCopy{Batch: b})
+		l.tail.copiedEnd = b.NextOffset()
+		l.uncommitted += b.Size()
+		l.apply(b, time.Now())
+		added = true
+	}
+	return added, nil
 }
 
 // inherit adds the batches of a run that belong to the source and follow the log's end.
@@ -124,7 +160,7 @@ func (r *replay) inherit(b *block, run wal.Run) error {
 		return l.closed
 	}
 	for position, header := range run.Headers() {
-		if header.LeaderEpoch() != epoch {
+		if header.LeaderEpoch() > epoch { // a lower one is archived, or a copy that the source inherited
 			continue
 		}
 		archived := header.NextOffset() <= l.end
@@ -132,11 +168,14 @@ func (r *replay) inherit(b *block, run wal.Run) error {
 			return cmp.Or(r.unread, fmt.Errorf("%w: the log ends at offset %d, but %s continues at %d",
 				wal.ErrCorrupt, l.end, wal.ObjectName(b.Incarnation, b.Object), header.BaseOffset()))
 		}
-		r.unread = nil
+		// An archived batch of an earlier epoch may be older than the unread directory.
+		if !archived || header.LeaderEpoch() == epoch {
+			r.unread = nil
+		}
 		if archived {
 			continue
 		}
-		l.epochs = l.epochs.With(epoch, l.end)
+		l.epochs = l.epochs.With(header.LeaderEpoch(), l.end)
 		l.tail.add(b, position, header)
 		l.apply(header, b.added)
 	}

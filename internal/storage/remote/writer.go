@@ -6,34 +6,23 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"kaasd/internal/codec/record"
-	"kaasd/internal/ctxtime"
 	"kaasd/internal/limit/turns"
-	"kaasd/internal/storage/object/retry"
-	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
-)
-
-const (
-	maxUploads = 8
-
-	// idleLinger lets the batches of one request, or of a burst, share an object.
-	idleLinger = time.Millisecond
 )
 
 // writer uploads and commits the WAL of a session.
 type writer struct {
 	session *session
-	filled  chan struct{} // signals that an object was opened or is full
-	stored  chan struct{} // signals that an upload has ended
+	filled  chan struct{} // signals that an object was opened, is awaited or is full
+	stored  chan struct{} // signals that an upload has ended, or that copies are offered
 	stalled atomic.Bool   // appends are rejected; changes under mu
 
 	mu       sync.Mutex
-	unsealed []*pending // all but the last are full
-	sealed   []*pending // not yet committed, in order
-	lastSeal time.Time
+	unsealed []*pending  // all but the last are full
+	sealed   []*pending  // not yet committed, in order
+	numbered int64       // the newest object
+	lastSeal time.Time   // of an object that was awaited
 	memory   int64       // of unsealed and sealed
 	backlog  int64       // bytes of their batches
 	head     walPosition // the end of what is committed and in the tails
@@ -44,6 +33,7 @@ type writer struct {
 
 	admission admission
 	overdraft int64 // bytes added since checkpoints fell behind, with their index entries
+	fast      fastState
 }
 
 // walPosition is a point in the session's WAL.
@@ -54,11 +44,14 @@ type walPosition struct {
 
 // pending is an object on its way to being committed.
 type pending struct {
+	number         int64
 	buffer         wal.Buffer
 	memory         int64
 	size           int64 // of its batches
 	closed         bool  // it takes no more batches, even if its buffer has room
+	hasCopies      bool  // some of its batches may be committed before it is stored
 	opened, sealed time.Time
+	awaited        time.Time // since when somebody waits for it; zero while all batches have copies
 
 	// The upload sets directory and blocks, and then stored under writer.mu.
 	directory wal.Directory
@@ -72,6 +65,7 @@ func newWriter(s *session) *writer {
 	return &writer{
 		session: s, limit: s.store.o.spoolBytes() / 2, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1),
 		admission: admission{queue: turns.NewByteQueue(time.Now()), window: uploadWindow{bytes: maxWindow}},
+		fast:      fastState{budget: newCopyBudget()},
 	}
 }
 
@@ -82,23 +76,56 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// add copies a stamped batch to the open object. The caller holds l.mu, which keeps a
-// log's batches in order.
-func (w *writer) add(l *Log, b record.Batch) {
+// add puts a stamped batch into the open object, and reports whether the log must keep a copy
+// for a fast commit. The caller holds l.mu, which keeps a log's batches in order.
+func (w *writer) add(l *Log, b record.Batch, exempt bool) (object int64, copied bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	size := int64(len(b))
-	p := w.objectFor(size)
-	p.buffer.Add(l.id, l.partition.IsInternal(), b)
-	if p.memory == 0 || p.full() {
+	now := time.Now()
+	copied = w.admitCopy(l, len(b), exempt, now)
+	p := w.buffer(l, b, copied)
+	if !copied {
+		w.await(p, now)
+	}
+	return p.number, copied
+}
+
+// addInherited is add for a batch that an earlier owner has committed only through etcd.
+func (w *writer) addInherited(l *Log, b record.Batch) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.await(w.buffer(l, b, true), time.Now())
+}
+
+// await has an open object sealed at the usual interval. The caller holds mu.
+func (w *writer) await(p *pending, now time.Time) {
+	if p.awaited.IsZero() {
+		p.awaited = now
 		signal(w.filled)
 	}
-	grown := p.buffer.Memory() - p.memory
+}
+
+// buffer adds a batch to the open object, which it returns. The caller holds mu.
+func (w *writer) buffer(l *Log, b record.Batch, copied bool) *pending {
+	size := int64(len(b))
+	p := w.objectFor(size)
+	before := p.buffer.Memory()
+	p.buffer.Add(l.id, l.partition.IsInternal(), b)
+	grown := p.buffer.Memory() - before
+	firstCopy := copied && !p.hasCopies
+	if copied {
+		p.hasCopies = true
+		grown += size + copyOverhead
+	}
+	if firstCopy || p.full() {
+		signal(w.filled)
+	}
 	p.memory, w.memory = p.memory+grown, w.memory+grown
 	p.size += size
 	w.backlog += size
 	w.overdraft += size + entryBytes
 	w.updateCapacity()
+	return p
 }
 
 // objectFor returns the object that takes the next batch. The caller holds mu.
@@ -114,142 +141,10 @@ func (w *writer) objectFor(size int64) *pending {
 		}
 		last.closed = true
 	}
-	p := &pending{opened: time.Now(), closed: probe}
+	w.numbered++
+	p := &pending{number: w.numbered, opened: time.Now(), closed: probe}
 	w.unsealed = append(w.unsealed, p)
 	return p
-}
-
-// interval returns the time between objects that are not full. The caller holds mu.
-func (w *writer) interval() time.Duration { return w.timing.interval(w.session.store.o.WALInterval) }
-
-// runUploads seals and uploads objects until the session ends. While all uploads are
-// busy, the open object keeps growing.
-func (w *writer) runUploads() {
-	defer w.resumeAdmission() // waiting producers must learn that the session has ended
-	var encoder wal.Encoder
-	slots := semaphore.NewWeighted(maxUploads)
-	for slots.Acquire(w.session.ctx, 1) == nil {
-		p, due := w.seal()
-		for ; p == nil; p, due = w.seal() {
-			select {
-			case <-due:
-			case <-w.filled:
-			case <-w.session.ctx.Done():
-				return
-			}
-		}
-		o := encoder.Encode(&p.buffer)
-		w.session.spawn(func() {
-			defer slots.Release(1)
-			w.upload(p, o)
-		})
-	}
-}
-
-// seal returns the next object to upload. If there is one that is not due yet, it
-// returns a timer instead.
-func (w *writer) seal() (*pending, <-chan time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.unsealed) == 0 {
-		return nil, nil
-	}
-	p, now := w.unsealed[0], time.Now()
-	wait := max(w.interval()-now.Sub(w.lastSeal), idleLinger-now.Sub(p.opened))
-	if wait > 0 && !p.full() {
-		return nil, time.After(wait)
-	}
-	p.sealed, w.lastSeal = now, now
-	w.unsealed, w.sealed = w.unsealed[1:], append(w.sealed, p)
-	w.admitWaiting()
-	return p, nil
-}
-
-// upload stores an object in the bucket and in the spool.
-func (w *writer) upload(p *pending, o *wal.Object) {
-	s := w.session
-	p.directory = o.Directory
-	var cached []*spool.Block
-	for _, described := range o.Blocks {
-		b := newBlock(s.Incarnation, o.Number, described.Extent)
-		p.blocks, cached = append(p.blocks, b), append(cached, &b.Block)
-	}
-	var tasks sync.WaitGroup
-	var saved bool
-	tasks.Go(func() { saved = s.saveMetadata() }) // without their topic, a recovery could not return the records
-	tasks.Go(func() {
-		if err := s.spool.Put(cached, o.Batches()); err != nil {
-			s.report(opCache, err) // readers download the blocks instead
-		}
-	})
-	stored := w.put(o)
-	tasks.Wait()
-	p.buffer.Free()
-	if !stored || !saved {
-		return
-	}
-	s.store.metrics.objects.Inc()
-	s.store.metrics.bytes.Add(float64(o.Size()))
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	p.stored = true
-	now := time.Now()
-	w.timing.observe(now.Sub(p.sealed))
-	if w.session.store.o.usesWindow() {
-		w.admission.window.observe(p.size, now.Sub(p.sealed), now)
-	}
-	signal(w.stored)
-}
-
-// saveMetadata repeats Options.SaveMetadata until it succeeds or the session ends.
-func (s *session) saveMetadata() (saved bool) {
-	return s.retry(s.ctx, opUpload, func() error { return s.store.o.SaveMetadata(s.ctx) }) == nil
-}
-
-// put repeats the upload of o until it succeeds or the session ends. A slow attempt
-// delays all later commits, so others race it. None reads o after put has returned.
-func (w *writer) put(o *wal.Object) bool {
-	s := w.session
-	ctx, cancel := context.WithCancel(retry.OnThrottled(s.ctx, w.pauseEarlyHedges))
-	defer cancel()
-	var stored atomic.Bool
-	attempt := func() {
-		defer cancel()
-		err := s.retry(ctx, opUpload, func() error {
-			return s.store.o.Bucket.Put(ctx, wal.ObjectName(s.Incarnation, o.Number), o, o.Size())
-		})
-		if err == nil {
-			stored.Store(true)
-		}
-	}
-	w.mu.Lock()
-	early, late := w.timing.hedgeDelays()
-	w.mu.Unlock()
-
-	var attempts sync.WaitGroup
-	attempts.Go(attempt)
-	if ctxtime.Sleep(ctx, early) && w.spendEarlyHedge() {
-		s.store.metrics.hedges.Inc()
-		attempts.Go(attempt)
-	}
-	if ctxtime.Sleep(ctx, late-early) {
-		s.store.metrics.hedges.Inc()
-		attempts.Go(attempt)
-	}
-	attempts.Wait()
-	return stored.Load()
-}
-
-func (w *writer) spendEarlyHedge() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.timing.spendEarlyHedge(time.Now())
-}
-
-func (w *writer) pauseEarlyHedges() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.timing.pausedUntil = time.Now().Add(hedgePause)
 }
 
 // writerStats is a snapshot of a writer. It is zero once the session has stopped.
@@ -257,6 +152,7 @@ type writerStats struct {
 	head         walPosition
 	memory       int64
 	stalled      time.Duration // of the oldest unfinished upload
+	unstored     time.Duration // age of the oldest batch that the bucket lacks
 	rejecting    bool
 	backpressure bool // producers wait for buffers or checkpoints, and not only for their turn
 	blocked      chan struct{}
@@ -274,7 +170,21 @@ func (w *writer) stats() writerStats {
 	if n := w.storedCount(); n < len(w.sealed) {
 		stats.stalled = time.Since(w.sealed[n].sealed)
 	}
+	if p := w.oldestUnstored(); p != nil {
+		stats.unstored = time.Since(p.opened)
+	}
 	return stats
+}
+
+// oldestUnstored returns the first object that the bucket lacks, or nil. The caller holds mu.
+func (w *writer) oldestUnstored() *pending {
+	if n := w.storedCount(); n < len(w.sealed) {
+		return w.sealed[n]
+	}
+	if len(w.unsealed) > 0 {
+		return w.unsealed[0]
+	}
+	return nil
 }
 
 // storedCount returns how many sealed objects are ready to commit. The caller holds mu.

@@ -17,6 +17,7 @@ const (
 	// The time between two checks is a fifth of the retention, within these bounds.
 	minCheckInterval = 100 * time.Millisecond
 	maxCheckInterval = 10 * time.Second
+	watchInterval    = time.Second // with Maintenance.WatchSpace
 
 	// Shares of etcd's quota. Above the first, history is kept for one check only.
 	crowdedShare = 1.0 / 3
@@ -32,6 +33,33 @@ const (
 type Maintenance struct {
 	Retention    time.Duration // of history; 0 turns compaction off (cluster.etcd.history.retention)
 	IsController func() bool   // whether this broker is the one that compacts
+	WatchSpace   bool          // check the size every second, for a caller that acts on Store.Space
+}
+
+// Space is what the members that responded to the last check have said about their size.
+type Space int32
+
+// Results of Store.Space.
+const (
+	SpaceUnknown Space = iota // no member has told its size and quota
+	SpaceAmple
+	SpaceShort // a member uses over half of its quota
+)
+
+// Space returns the result of the last check by Maintain.
+func (s *Store) Space() Space { return Space(s.space.Load()) }
+
+// CountMembers returns the number of voting members, which need not all be endpoints.
+func (s *Store) CountMembers(ctx context.Context) (voters int, err error) {
+	list, err := callAny(ctx, s, opStatus, func(ctx context.Context, m *member) (*pb.MemberListResponse, error) {
+		return pb.NewClusterClient(m.conn.Load()).MemberList(ctx, &pb.MemberListRequest{})
+	})
+	for _, m := range list.GetMembers() {
+		if !m.GetIsLearner() {
+			voters++
+		}
+	}
+	return voters, err
 }
 
 // Maintain exports the size of etcd, warns before it is full and compacts its history, until
@@ -46,12 +74,16 @@ func (s *Store) Maintain(ctx context.Context, o Maintenance) {
 		interval = min(max(o.Retention/5, minCheckInterval), maxCheckInterval)
 	}
 	m := &maintainer{Store: s, Maintenance: o, warned: map[string]time.Time{}}
-	for ctx.Err() == nil {
+	pause := interval
+	if o.WatchSpace {
+		pause = min(interval, watchInterval)
+	}
+	for compacted := (time.Time{}); ctx.Err() == nil; ctxtime.Sleep(ctx, pause) {
 		used := m.checkSpace(ctx)
-		if o.Retention > 0 {
+		if o.Retention > 0 && time.Since(compacted) >= interval {
+			compacted = time.Now()
 			m.compact(ctx, used > crowdedShare)
 		}
-		ctxtime.Sleep(ctx, interval)
 	}
 }
 
@@ -71,6 +103,7 @@ func (m *maintainer) checkSpace(ctx context.Context) (used float64) {
 		wg.Go(func() { statuses[i], _ = callMember(ctx, m.Store, member, opStatus, statusRequest) })
 	}
 	wg.Wait()
+	space := SpaceUnknown
 	for i, status := range statuses {
 		url := m.members[i].url
 		if status != nil && status.DbSizeQuota == 0 {
@@ -82,11 +115,14 @@ func (m *maintainer) checkSpace(ctx context.Context) (used float64) {
 		}
 		share := float64(status.GetDbSizeInUse()) / float64(status.GetDbSizeQuota())
 		used = max(used, share)
+		space = max(space, SpaceAmple)
 		if share > warningShare {
+			space = SpaceShort
 			m.warn("etcd is more than half full, and all writes stop at its quota (check the compaction of its history, or raise --quota-backend-bytes)",
 				zap.String("endpoint", url), zap.Int64("used_bytes", status.GetDbSizeInUse()), zap.Int64("quota_bytes", status.GetDbSizeQuota()))
 		}
 	}
+	m.space.Store(int32(space))
 	return used
 }
 

@@ -60,6 +60,26 @@ func TestCompactionKeepsTheRetention(t *testing.T) {
 	})
 }
 
+func TestSpaceFollowsTheMembersEverySecond(t *testing.T) {
+	for quota, want := range map[int64][]Space{100: {SpaceAmple, SpaceShort, SpaceAmple}, -1: {SpaceUnknown, SpaceUnknown, SpaceUnknown}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &slowMember{quota: quota}
+			s := newVirtualStore(t, m)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go s.Maintain(ctx, Maintenance{WatchSpace: true})
+			time.Sleep(time.Second / 2)
+			for i, used := range []int64{50, 51, 10} {
+				m.used.Store(used)
+				time.Sleep(time.Second)
+				if got := s.Space(); got != want[i] {
+					t.Errorf("with %d of %d bytes: got %v, want %v", used, quota, got, want[i])
+				}
+			}
+		})
+	}
+}
+
 func TestCompactionCanBeTurnedOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &slowMember{quota: 100}

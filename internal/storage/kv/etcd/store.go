@@ -31,6 +31,7 @@ type Store struct {
 	patience  atomic.Int64  // how long a call may take before etcd is probed
 	clusterID atomic.Uint64 // from the first response
 	closed    atomic.Bool
+	space     atomic.Int32 // Space
 
 	mu      sync.Mutex
 	current int // index in members

@@ -63,6 +63,7 @@ func (w *world) put(name string) { w.must(object.Write(w.t.Context(), w.bucket, 
 
 func (w *world) addWAL(incarnation string) {
 	w.apply(kv.Put(wal.HeadPrefix+incarnation, wal.EncodeNumber(1)), kv.Put(wal.FloorPrefix+incarnation, wal.EncodeNumber(1)))
+	w.apply(kv.Put(wal.CopiesKey(incarnation, 2, 1), nil))
 	w.put(wal.ObjectName(incarnation, 1))
 }
 

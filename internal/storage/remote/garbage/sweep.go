@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -57,7 +58,9 @@ func (t *term) findUnused(ctx context.Context) (map[string]unused, error) {
 	found := map[string]unused{}
 	refs.dropNeededWALs(wals)
 	for incarnation := range wals {
-		keys := []kv.Op{kv.Delete(wal.HeadPrefix + incarnation), kv.Delete(wal.FloorPrefix + incarnation)}
+		keys := []kv.Op{
+			wal.DeleteCopies(incarnation, math.MaxInt64), kv.Delete(wal.HeadPrefix + incarnation), kv.Delete(wal.FloorPrefix + incarnation),
+		}
 		found[walPrefix(incarnation)] = unused{keys, t.metrics.wal}
 	}
 	for id := range refs.roots {

@@ -7,8 +7,12 @@
 //	head/<incarnation>   the last committed object
 //	floor/<incarnation>  the first object that may hold batches without a checkpoint
 //	log/<topic ID>/<partition>  a Root, as JSON with a version field
+//	fast/<incarnation>/<object>-<sequence>  copies of batches, the newest of which is in that object
 //
-// A head or floor is "<version>:<20 digits>", so that etcd can compare it as bytes.
+// A head or floor is "<version>:<20 digits>", so that etcd can compare it as bytes. The
+// numbers in a key also have 20 digits. Only a cluster of version 4 or later has copies:
+//
+//	copies     version u8 | (topic ID [16] | partition i32 | batch)... | CRC-32C u32
 //
 // # Objects
 //
