@@ -62,14 +62,18 @@ func (f *fastCommits) obstacle() remote.Fallback {
 	if f.etcd != nil {
 		space = f.etcd.Space()
 	}
+	return obstacleFor(f.raised.Load(), space, f.c.b.metadata.Saved())
+}
+
+func obstacleFor(raised bool, space etcd.Space, metadataSaved bool) remote.Fallback {
 	switch {
-	case !f.raised.Load():
+	case !raised:
 		return remote.FallbackOlderBroker
-	case space == etcd.SpaceShort:
+	case space == etcd.SpaceShort: // a full etcd stops the cluster until an operator defragments it
 		return remote.FallbackEtcdSpace
 	case space == etcd.SpaceUnknown:
 		return remote.FallbackEtcdUnknown
-	case !f.c.b.metadata.Saved(): // a recovery would drop the records of a new topic
+	case !metadataSaved: // a recovery would drop the records of a new topic
 		return remote.FallbackMetadata
 	}
 	return ""
