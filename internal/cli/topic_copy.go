@@ -56,7 +56,7 @@ command again. If the target's login is in a namespace, names lose their tenant'
 	f.BoolVar(&t.options.AbortOpen, "abort-open", false, "with --keep-offsets, treat a backup's open transactions as aborted")
 	addAllowEmptyFlag(c, &t.allowEmpty)
 	f.BoolVar(&t.options.SkipGroups, "skip-groups", false, "leave all groups alone")
-	f.BoolVar(&t.options.AllowExpired, "allow-expired", false, "copy even if retention then deletes records")
+	f.BoolVar(&t.options.AllowExpired, "allow-expired", false, "copy even if retention then deletes records, or a trimmed target cannot take them")
 	f.BoolVar(&t.dryRun, "dry-run", false, "check and show the copy without making it")
 	return c
 }

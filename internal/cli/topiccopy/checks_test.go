@@ -133,3 +133,12 @@ func TestCopyReportsUnreadableAndActiveGroups(t *testing.T) {
 		t.Errorf("got the notes %q, want %q", notes, want)
 	}
 }
+
+func TestPlanValidatesTheConfigsOfAnUnfinishedCopy(t *testing.T) {
+	defer func(value string) { whileCopying["max.message.bytes"] = value }(whileCopying["max.message.bytes"])
+	whileCopying["max.message.bytes"] = "-5" // as for a target with a lower limit
+	s := newSite(t)
+	s.wantNoPlan("whatever --config says")
+	s.createTarget()
+	s.wantNoPlan("whatever --config says")
+}

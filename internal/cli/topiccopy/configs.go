@@ -101,30 +101,41 @@ func (c *Copy) planConfigs(ctx context.Context, t *Topic, source []client.TopicC
 		t.batchBytes = min(t.batchBytes, limit-record.HeaderSize)
 	}
 
-	return values, c.validateConfigs(ctx, t, own)
+	if err := c.validateConfigs(ctx, t, own); err != nil || len(c.rejected) > 0 {
+		return values, err
+	}
+	return values, c.validateWhileCopying(ctx, t)
+}
+
+// validate checks that the target would create the topic with the configs, or alter it.
+func (c *Copy) validate(ctx context.Context, t *Topic, configs client.Configs) error {
+	if t.existing > 0 {
+		return c.Target.AlterTopicConfigs(ctx, t.Target, configs, true)
+	}
+	_, err := c.Target.ValidateTopic(ctx, t.request(), configs)
+	return err
+}
+
+// validateWhileCopying fails if the target takes the topic's own configs, but not those of whileCopying.
+func (c *Copy) validateWhileCopying(ctx context.Context, t *Topic) error {
+	const remedy = "a topic needs that value during the copy, whatever --config says; copy to this cluster with MirrorMaker 2"
+	return client.WithRemedy(c.validate(ctx, t, t.during), remedy, kerr.InvalidConfig, kerr.PolicyViolation)
 }
 
 // validateConfigs adds the configs that the target rejects to c.rejected. A broker names only the
 // first, so each is then tried alone.
 func (c *Copy) validateConfigs(ctx context.Context, t *Topic, configs client.Configs) error {
-	validate := func(configs client.Configs) error {
-		if t.existing > 0 {
-			return c.Target.AlterTopicConfigs(ctx, t.Target, configs, true)
-		}
-		_, err := c.Target.ValidateTopic(ctx, t.request(), configs)
-		return err
-	}
 	if t.existing > 0 {
 		configs = t.after
 	}
-	err := validate(configs)
+	err := c.validate(ctx, t, configs)
 	if !errors.Is(err, kerr.InvalidConfig) {
 		return err
 	}
 	err = client.WithRemedy(err, "change it with --config, or leave it out with --delete-config", kerr.InvalidConfig)
 	for key, value := range configs {
 		if c.rejected[key] == nil {
-			alone := validate(client.Configs{key: value})
+			alone := c.validate(ctx, t, client.Configs{key: value})
 			if !errors.Is(alone, kerr.InvalidConfig) {
 				continue
 			}

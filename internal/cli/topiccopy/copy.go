@@ -60,9 +60,11 @@ type Topic struct {
 	batchBytes    int
 	partitions    []*partition
 
-	unfinished                   bool // the target had the configs of whileCopying
-	queue                        bool // a share group has a position in the source
-	sourceCleanup, targetCleanup cleanup
+	unfinished      bool // the target had the configs of whileCopying
+	queue           bool // a share group has a position in the source
+	sourceCleanup   cleanup
+	previousCleanup cleanup // of the target, before the run
+	targetCleanup   cleanup // after the run
 }
 
 func (t *Topic) request() client.Topic {
@@ -85,6 +87,8 @@ type Copy struct {
 
 // conflict is a failure after which another run cannot continue.
 type conflict struct{ error }
+
+func (c conflict) Unwrap() error { return c.error }
 
 // Groups returns the target's names of the groups to move.
 func (c *Copy) Groups() []string { return slices.Sorted(maps.Keys(c.moves)) }
@@ -129,9 +133,17 @@ func (c *Copy) copyTopics(ctx context.Context) error {
 		return err
 	}
 	unverified := func(p *partition) int64 { return p.taken.records }
-	if err := c.eachPartition(ctx, "verifying", unverified, c.verify); err != nil {
+	err := c.eachPartition(ctx, "verifying", unverified, func(ctx context.Context, p *partition) error {
+		if err := c.verify(ctx, p); err != nil {
+			return err
+		}
+		// The source can have deleted more since Plan, and raiseStarts would then delete records.
+		return c.findSurplus(ctx, p)
+	})
+	if err != nil {
 		return err
 	}
+	c.noteSurplus(ctx)
 	for _, p := range c.partitions {
 		if c.KeepOffsets {
 			p.topic.Records += p.appended
@@ -140,7 +152,7 @@ func (c *Copy) copyTopics(ctx context.Context) error {
 		}
 	}
 	for _, t := range c.Topics {
-		if err := c.moveStarts(ctx, t, false); err != nil {
+		if err := c.raiseStarts(ctx, t, false); err != nil {
 			return err
 		}
 	}
@@ -171,7 +183,7 @@ func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
 		for i := t.existing; i < t.Partitions; i++ {
 			t.partitions[i].target = d.Partitions[i]
 		}
-		if err := c.moveStarts(ctx, t, true); err != nil {
+		if err := c.raiseStarts(ctx, t, true); err != nil {
 			return err
 		}
 		// Without this permission, the topic would never get its real configs.

@@ -83,6 +83,7 @@ func (e *encoder) add(r record.Record, origin record.Batch) error {
 	}
 	e.builder.Add(r.Timestamp, r.Key, r.Value, r.Headers...)
 	p.take(r.Offset)
+	p.hasRecords = true
 	r.Offset = p.end - 1
 	p.taken.add(r)
 	return e.err
@@ -104,14 +105,20 @@ func (e *encoder) skipDeleted() {
 		e.c.Notef("note: the source has deleted the offsets %d to %d of %s before they were copied", p.next, start-1, p.source)
 		p.next = start
 	}
-	if e.c.KeepOffsets {
+	if e.c.KeepOffsets && e.startsAt(start) {
 		e.fill(start)
 	}
 }
 
+// startsAt reports whether the run will raise the target's start to an offset, which hides the
+// empty batches below it.
+func (e *encoder) startsAt(offset int64) bool {
+	return offset <= e.p.source.Start && (!e.p.hasRecords || e.p.isPurged())
+}
+
 // noteGap has the keys compared afterwards if the source can have dropped a tombstone since Plan.
 func (e *encoder) noteGap() {
-	e.p.suspect = e.p.suspect || (e.c.isLive() && e.c.mayHaveDroppedTombstones(e.p))
+	e.p.suspect = e.p.suspect || e.c.mayHaveDroppedTombstones(e.p)
 }
 
 // skipTo prepares the batch for a record at an offset.
@@ -163,7 +170,7 @@ func (e *encoder) fill(end int64) {
 	if p.end >= end {
 		return
 	}
-	if end > p.source.Start {
+	if !e.startsAt(end) {
 		e.c.Notef("note: the offsets %d to %d of %s become an empty batch, at which kafka-go can repeat records or panic",
 			p.end, end-1, p.target)
 	}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,8 +93,12 @@ func (h *history) plan() *Copy {
 	if err == nil || !h.KeepOffsets {
 		return must(c, err)
 	}
-	for _, match := range regexp.MustCompile(`--partition (\d)`).FindAllStringSubmatch(err.Error(), -1) {
-		i := must(strconv.Atoi(match[1]))
+	command := regexp.MustCompile(`--partition (\S+)`).FindStringSubmatch(err.Error())
+	if command == nil {
+		h.t.Fatal(err)
+	}
+	for index := range strings.SplitSeq(command[1], ",") {
+		i := must(strconv.Atoi(index))
 		copied := readAll(h.t, h.Target, must(h.Target.Partitions(ctx, h.topic))[i])
 		if copied[len(copied)-1].Offset >= must(h.from.Partitions(ctx, h.topic))[i].Start {
 			h.t.Fatal(err)
@@ -103,6 +108,17 @@ func (h *history) plan() *Copy {
 	return h.site.plan()
 }
 
+// copied returns the serial numbers of the target's records.
+func (h *history) copied() (serials []int) {
+	partitions, _ := h.Target.Partitions(h.t.Context(), h.topic) // the topic may not exist yet
+	for _, p := range partitions {
+		for _, r := range readAll(h.t, h.Target, p) {
+			serials = append(serials, serialOf(r))
+		}
+	}
+	return serials
+}
+
 // run copies while the source changes, and is interrupted after a number of requests. If it
 // succeeds, the target must have what the source had throughout.
 func (h *history) run(requests int) (finished bool) {
@@ -110,6 +126,12 @@ func (h *history) run(requests int) (finished bool) {
 	defer interrupt()
 	began := h.serial
 	c := h.plan()
+	found := h.copied()
+	defer func() {
+		if kept := h.copied(); h.policy == "delete" && slices.ContainsFunc(found, func(n int) bool { return !slices.Contains(kept, n) }) {
+			h.t.Errorf("the run found the records %v, and has left only %v", found, kept)
+		}
+	}()
 	h.change()
 	changes := 3
 	c.progress.show = func(output.Progress) {

@@ -5,12 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 )
 
-// maxPlaces bounds the equal records of a target that matchLog tells apart.
-const maxPlaces = 1 << 20
+const (
+	// maxPlaces bounds the equal records of a target that matchLog tells apart.
+	maxPlaces = 1 << 20
+	// maxListedPartitions keeps a command within the length of a line of an error.
+	maxListedPartitions = 32
+)
 
 func isConflict(err error) bool {
 	_, is := errors.AsType[conflict](err)
@@ -21,9 +29,32 @@ func (p *partition) errForeign() error {
 	return conflict{fmt.Errorf("%s has records that are not the first ones of the source (%s)", p.target, useAnotherName)}
 }
 
-func (p *partition) errUncertain(why string) error {
-	return conflict{fmt.Errorf("cannot tell where %s continues: %s (if it holds only an earlier copy, empty it with "+
-		"kaasd topic trim %s --partition %d --to latest)", p.target, why, p.target.Topic, p.target.Index)}
+// uncertain is a conflict that emptying the partition resolves.
+type uncertain struct {
+	partition client.Partition
+	why       string
+}
+
+func (p *partition) errUncertain(why string) error { return conflict{uncertain{p.target, why}} }
+
+func (u uncertain) Error() string { return joinUncertain([]uncertain{u}).Error() }
+
+// joinUncertain reports partitions of one topic, with one command for all of them.
+func joinUncertain(all []uncertain) error {
+	var names, reasons, indexes []string
+	for _, u := range all {
+		names = append(names, u.partition.String())
+		indexes = append(indexes, fmt.Sprint(u.partition.Index))
+		if !slices.Contains(reasons, u.why) {
+			reasons = append(reasons, u.why)
+		}
+	}
+	errs := []error{fmt.Errorf("cannot tell where to continue in %s: %s", output.Some(names), strings.Join(reasons, ", or "))}
+	for some := range slices.Chunk(indexes, maxListedPartitions) {
+		errs = append(errs, fmt.Errorf("if the target holds only an earlier copy, and you can do without the records that the source "+
+			"has deleted, run: kaasd topic trim %s --partition %s --to latest", all[0].partition.Topic, strings.Join(some, ",")))
+	}
+	return errors.Join(errs...)
 }
 
 func (p *partition) errDeletedKeys(keys keySet) error {
@@ -42,18 +73,37 @@ func (c *Copy) matchAll(ctx context.Context) error {
 			p.conflict = err
 			return nil
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return c.findSurplus(ctx, p)
 	})
 	var conflicts []error
+	for _, t := range c.Topics {
+		conflicts = append(conflicts, t.conflicts()...)
+	}
 	for _, p := range c.partitions {
-		if p.conflict != nil {
-			conflicts = append(conflicts, p.conflict)
-		}
 		if !c.KeepOffsets {
 			p.topic.Present += existing(p)
 		}
 	}
 	return cmp.Or(err, exit.Join(exit.Failed, conflicts))
+}
+
+// conflicts returns those that matchAll has found.
+func (t *Topic) conflicts() (errs []error) {
+	var toEmpty []uncertain
+	for _, p := range t.partitions {
+		if u, ok := errors.AsType[uncertain](p.conflict); ok {
+			toEmpty = append(toEmpty, u)
+		} else if p.conflict != nil {
+			errs = append(errs, p.conflict)
+		}
+	}
+	if len(toEmpty) > 0 {
+		errs = append(errs, joinUncertain(toEmpty))
+	}
+	return errs
 }
 
 // match moves p.place past the records that the target has, or fails with a conflict.
@@ -150,6 +200,7 @@ func (c *Copy) matchLog(p *partition, source, target *reader) error {
 	}
 	p.place = found
 	p.end += count - overlap
+	p.surplus = surplus{p.target.Start, p.target.Start + count - overlap}
 	for _, at := range p.positions {
 		at.target += count - overlap
 	}
@@ -171,6 +222,7 @@ func (c *Copy) matchDropped(p *partition, source *reader, last digest, count int
 	}
 	c.Notef("note: the source has dropped all records of %s, so the copy continues at the source's offset %d", p.target, p.source.Start)
 	p.end += count
+	p.surplus = surplus{p.target.Start, p.end}
 	return nil
 }
 
@@ -181,9 +233,12 @@ func (p *partition) matchTable(source, target *reader) error {
 	var paired, skipped, previous int64 // skipped counts the target's records since the source's offset previous
 	for target.ok {
 		if !source.ok || source.sum != target.sum {
-			if paired > 0 || p.source.Start == 0 { // or else retention may have deleted it
+			if paired > 0 || p.source.Start == 0 {
 				onlyTarget.add(target.digest)
+			} else { // retention may have deleted it
+				p.surplus = surplus{p.target.Start, target.offset + 1}
 			}
+			p.hasReplaced = true
 			skipped++
 			p.end++
 		} else if source.offset-previous < skipped {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"time"
-
-	"kaasd/internal/codec/record"
 )
 
 // tailOffsets is the least that a run compares of a target that keeps its offsets.
@@ -15,12 +13,12 @@ const tailOffsets = 256
 // repartitionTopic matches the topics that Kafka Streams trims as soon as it has processed them.
 var repartitionTopic = regexp.MustCompile(`-repartition$|(?i:-subscription-(registration|response)(-\d+)?-topic)$`)
 
-// isPurgedCopy reports whether the target's records, which the source has dropped, may be trimmed
-// without a comparison. Streams itself would have written the last one with a producer ID.
-func (p *partition) isPurgedCopy(last *digest) bool {
-	t := p.topic
-	return repartitionTopic.MatchString(t.Source) && repartitionTopic.MatchString(t.Target) && !last.producer.known
+func (t *Topic) isRepartition() bool {
+	return repartitionTopic.MatchString(t.Source) && repartitionTopic.MatchString(t.Target)
 }
+
+// isPurged reports whether the run trims the target to the source's start, even if that deletes records.
+func (p *partition) isPurged() bool { return p.topic.isRepartition() && !p.unverified }
 
 func (p *partition) errDiffers(offset int64) error {
 	return conflict{fmt.Errorf("%s differs from the source at offset %d, so it is no copy with the same offsets (%s)",
@@ -28,7 +26,7 @@ func (p *partition) errDiffers(offset int64) error {
 }
 
 // matchOffsets continues at the end of a target whose tail is the source's. Its cost does not grow
-// with the target, unless the source may have dropped a tombstone.
+// with the target, unless the source is a backup or may have dropped a tombstone.
 func (c *Copy) matchOffsets(ctx context.Context, p *partition) error {
 	p.end = p.target.End
 	p.unmapped = nil
@@ -42,23 +40,29 @@ func (c *Copy) matchOffsets(ctx context.Context, p *partition) error {
 	if p.end > p.source.Stable {
 		return conflict{fmt.Errorf("%s ends at offset %d, and its source at %d (%s)", p.target, p.end, p.source.Stable, useAnotherName)}
 	}
+	if err := c.checkRestorable(ctx, p); err != nil {
+		return err
+	}
 	from, last, err := c.findTail(ctx, p)
+	p.hasRecords = last != nil
 	switch {
 	case err != nil:
 		return err
 	case last == nil:
 		return c.matchEmptied(ctx, p)
-	case last.offset < p.source.Start && p.isPurgedCopy(last):
-		return nil
+	case last.offset < p.source.Start && p.topic.isRepartition() && !last.producer.known:
+		return nil // Streams itself would have written that record with a producer ID
 	case last.offset < p.source.Start && p.end == p.source.Stable:
 		p.unverified = true
-		return nil
+		return c.compareOffsets(ctx, p, 0)
 	case last.offset < p.source.Start:
 		return p.errUncertain("the source has dropped all of its records, so none can be compared")
-	case p.target.Start > p.source.Start:
-		c.Notef("note: %s has deleted the offsets %d to %d, which the source still has", p.target, p.source.Start, p.target.Start-1)
 	}
 	p.current = time.UnixMilli(min(last.timestamp, time.Now().UnixMilli()))
+	if !c.isLive() {
+		// The target can have lost records before its tail, as by a wrong cleanup.policy.
+		return c.compareOffsets(ctx, p, 0)
+	}
 	if c.mayHaveDroppedTombstones(p) {
 		rest := newReader(ctx, c.Source, &p.source, p.end, false)
 		defer rest.stop()
@@ -77,11 +81,10 @@ func (c *Copy) matchOffsets(ctx context.Context, p *partition) error {
 	return c.compareOffsets(ctx, p, min(from, p.resumed))
 }
 
-// mayHaveDroppedTombstones reports whether a tombstone that the source got after p.current can be gone.
+// mayHaveDroppedTombstones reports whether a tombstone that a live source got after p.current can be gone.
 func (c *Copy) mayHaveDroppedTombstones(p *partition) bool {
 	source := p.topic.sourceCleanup
-	// A backup does not say which delete.retention.ms its broker had.
-	return source.compacts && (!c.isLive() || time.Since(p.current).Milliseconds() >= source.tombstoneAge)
+	return c.isLive() && source.compacts && time.Since(p.current).Milliseconds() >= source.tombstoneAge
 }
 
 // findTail returns an offset shortly before the target's last record, and that record if there is one.
@@ -102,16 +105,14 @@ func (c *Copy) findTail(ctx context.Context, p *partition) (from int64, last *di
 // matchEmptied accepts a target without records if it would have deleted those that the source
 // has below its end.
 func (c *Copy) matchEmptied(ctx context.Context, p *partition) error {
-	deleted := p.source
-	deleted.Stable = p.target.Start
-	err := readRecords(ctx, c.Source, &deleted, deleted.Start, false, func(r record.Record, _ record.Batch) error {
-		if !p.topic.targetCleanup.expired(r.Timestamp) {
-			return p.errDiffers(r.Offset)
+	if c.isLive() { // checkRestorable has the rule for a backup
+		missing, err := c.findMissing(ctx, p)
+		if err != nil {
+			return err
 		}
-		return nil
-	})
-	if err != nil {
-		return err
+		if missing >= 0 {
+			return p.errDiffers(missing)
+		}
 	}
 	return c.compareOffsets(ctx, p, 0)
 }
@@ -163,23 +164,4 @@ func (c *Copy) compareOffsets(ctx context.Context, p *partition, from int64) err
 		}
 		return nil
 	})
-}
-
-// moveStarts gives the partitions the start offsets of their sources, if offsets are kept.
-func (c *Copy) moveStarts(ctx context.Context, t *Topic, validateOnly bool) error {
-	starts := map[int32]int64{}
-	for _, p := range t.partitions {
-		if !c.KeepOffsets || p.unverified || p.source.Start <= p.target.Start {
-			continue
-		}
-		starts[p.target.Index] = min(p.source.Start, p.end)
-		if validateOnly {
-			starts[p.target.Index] = 0
-		}
-	}
-	if len(starts) == 0 {
-		return nil
-	}
-	_, err := c.Target.DeleteRecords(ctx, t.Target, starts)
-	return err
 }

@@ -57,10 +57,16 @@ type partition struct {
 	appended int64    // records, in this run
 	producer producer // unless the batches name their offsets
 
+	surplus      surplus
+	notedSurplus int64 // the end of the surplus that a note has named
+	hasReplaced  bool  // the target is known to have records that the source's compaction has removed
+	sourceBytes  int64 // 0 if it is unknown
+
 	// These apply if offsets are kept.
 	current    time.Time // the source has dropped no tombstone from before then that the target needs
 	suspect    bool      // a gap that this run has copied can hide a tombstone
 	unverified bool      // the source has none of the target's records, so they must stay
+	hasRecords bool      // the target has one below end
 }
 
 // copyRecords appends the remaining records.

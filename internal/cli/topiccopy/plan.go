@@ -56,6 +56,11 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 	if err := c.matchAll(ctx); err != nil {
 		return nil, err
 	}
+	if err := c.checkShortenedRetention(ctx); err != nil {
+		return nil, err
+	}
+	c.noteMissing()
+	c.noteSurplus(ctx)
 	c.noteRewinds(ctx)
 	return c, nil
 }
@@ -136,7 +141,7 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 		if err := c.planEnd(ctx, &p); err != nil {
 			return err
 		}
-		t.partitions = append(t.partitions, &partition{topic: t, source: p})
+		t.partitions = append(t.partitions, &partition{topic: t, source: p, sourceBytes: d.Sizes[p.Index]})
 	}
 	c.Topics = append(c.Topics, t)
 	c.partitions = append(c.partitions, t.partitions...)
@@ -149,11 +154,12 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	t.previousCleanup = cleanupOf(func(key string) string { return client.FindConfig(t.previous, key).Value })
 	t.targetCleanup = cleanupOf(func(key string) string { return configs[key] })
 	t.sourceCleanup = cleanupOf(func(key string) string {
 		return cmp.Or(client.FindConfig(d.Configs, key).Value, defaults[key]) // a backup lacks its broker's defaults
 	})
-	return c.checkRetention(ctx, t, d)
+	return c.checkRetention(ctx, t)
 }
 
 // isLive reports whether the source can change.

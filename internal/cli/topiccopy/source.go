@@ -51,26 +51,31 @@ func readRecords(
 	visit func(record.Record, record.Batch) error,
 ) error {
 	err := s.Read(ctx, p, from, follow, func(b record.Batch) error {
-		if b.NextOffset() <= from {
-			return nil
-		}
-		for r, err := range b.Records() {
-			if err != nil {
-				return fmt.Errorf("the batch at offset %d of %s is damaged: %w", b.BaseOffset(), p, err)
-			}
-			if r.Offset < max(from, p.Start) || r.Offset >= p.Stable {
-				continue
-			}
-			if err := visit(r, b); err != nil {
-				return err
-			}
-		}
-		return nil
+		return visitRecords(p, b, from, visit)
 	})
 	if errors.Is(err, errEnough) {
 		return nil
 	}
 	return err
+}
+
+// visitRecords is readRecords for one batch.
+func visitRecords(p *client.Partition, b record.Batch, from int64, visit func(record.Record, record.Batch) error) error {
+	if b.NextOffset() <= from {
+		return nil
+	}
+	for r, err := range b.Records() {
+		if err != nil {
+			return fmt.Errorf("the batch at offset %d of %s is damaged: %w", b.BaseOffset(), p, err)
+		}
+		if r.Offset < max(from, p.Start) || r.Offset >= p.Stable {
+			continue
+		}
+		if err := visit(r, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // onlyCommitted returns a visitor of consecutive batches that drops markers and the aborted
