@@ -20,6 +20,7 @@ func TestImages(t *testing.T) {
 	t.Run("plain/confined", testConfined)
 	t.Run("plain/no settings", testNoSettings)
 	t.Run("plain/volumes", testVolumes)
+	t.Run("plain/rootless", testRootless)
 	t.Run("compose", testCompose)
 	t.Run("variables", testVariables)
 	t.Run("init scripts", testInitScripts)
