@@ -48,7 +48,7 @@ func Run(t testing.TB, cmd *exec.Cmd) string {
 	return p.Output()
 }
 
-// Kafka is a single-node Apache Kafka cluster. It keeps its addresses and data across
+// Kafka is a node of an Apache Kafka cluster. It keeps its addresses and data across
 // restarts.
 type Kafka struct {
 	*Process
@@ -56,7 +56,8 @@ type Kafka struct {
 	DataDir string
 	Startup time.Duration // from starting the JVM to the first response
 
-	args []string // of java
+	controller string   // host:port
+	args       []string // of java
 }
 
 const kafkaProperties = `process.roles=broker,controller
@@ -73,27 +74,40 @@ share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
 `
 
-// RunKafka runs Apache Kafka until the test ends. jvm is QuickJVM or ServerJVM, and
+// RunKafka runs a single node until the test ends. jvm is QuickJVM or ServerJVM, and
 // each property is a key=value line for server.properties. In a property,
 // ${listeners} stands for the default listeners.
 func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
 	t.Helper()
-	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir()}
+	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir(), controller: FreeAddress()}
+	k.run(t, jvm, "PLAINTEXT://"+k.Address+",CONTROLLER://"+k.controller, "--standalone", properties)
+	return k
+}
+
+// AddBroker runs another broker of k's cluster until the test ends. k stays the only controller.
+func (k *Kafka) AddBroker(t testing.TB, jvm []string, id int) *Kafka {
+	t.Helper()
+	added := &Kafka{Address: FreeAddress(), DataDir: t.TempDir(), controller: k.controller}
+	properties := []string{"process.roles=broker", fmt.Sprint("node.id=", id)}
+	added.run(t, jvm, "PLAINTEXT://"+added.Address, "--no-initial-controllers", properties)
+	return added
+}
+
+// run formats the node's directory with a quorum flag of kafka-storage.sh, and starts it.
+func (k *Kafka) run(t testing.TB, jvm []string, listeners, quorum string, properties []string) {
+	t.Helper()
 	config := filepath.Join(t.TempDir(), "server.properties")
-	controller := FreeAddress()
-	listeners := "PLAINTEXT://" + k.Address + ",CONTROLLER://" + controller
-	text := fmt.Sprintf(kafkaProperties, listeners, controller, k.DataDir) + strings.ReplaceAll(strings.Join(properties, "\n"), "${listeners}", listeners)
+	text := fmt.Sprintf(kafkaProperties, listeners, k.controller, k.DataDir) + strings.ReplaceAll(strings.Join(properties, "\n"), "${listeners}", listeners)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	Run(t, Java(KafkaClassPath(), "kafka.tools.StorageTool", "format", "--standalone", "-t", "a2Fhc2QtdGVzdC1rYWZrYQ", "-c", config))
+	Run(t, Java(KafkaClassPath(), "kafka.tools.StorageTool", "format", quorum, "-t", "a2Fhc2QtdGVzdC1rYWZrYQ", "-c", config))
 
 	k.args = slices.Concat(jvm, []string{"-cp", KafkaClassPath(), "kafka.Kafka", config})
 	if err := k.Start(); err != nil {
 		t.Fatalf("start Apache Kafka: %v", err)
 	}
 	t.Cleanup(func() { k.Kill() }) // k.Process changes with each restart
-	return k
 }
 
 // Start starts or restarts Kafka and waits until it responds. The previous process must
