@@ -40,7 +40,7 @@ bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
 bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run Workloads -cpu 1 -timeout 0 -v $(ARGS)
 bench-cluster: build $(if $(ARGS),,bench-model) ; scripts/install-stores.sh etcd minio && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
-cluster: build ; scripts/install-stores.sh etcd minio && $(GO) build -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
+cluster: build ; scripts/install-stores.sh etcd minio && $(GO) build -o dist/localcluster ./test/localcluster && exec dist/localcluster $(if $(ETCD_MEMBERS),-etcd $(ETCD_MEMBERS)) -- --quota-model=kafka $(ARGS)
 tools:  ; export GOGC=400 && scripts/install.sh && scripts/clients/build.sh
 e2e:    build ; scripts/e2e.sh
 soak:   build ; SOAK=1 scripts/soak.sh

@@ -1,7 +1,7 @@
 // Command localcluster runs etcd, MinIO and kaasd brokers on loopback until it is
 // interrupted, and then deletes their data. "make cluster" runs it.
 //
-//	localcluster [-brokers N] [-kaasd PATH] [-- BROKER FLAGS]
+//	localcluster [-brokers N] [-etcd N] [-kaasd PATH] [-- BROKER FLAGS]
 package main
 
 import (
@@ -18,15 +18,19 @@ import (
 
 func main() {
 	brokers := flag.Int("brokers", 3, "number of brokers; 0 runs only etcd and MinIO")
+	members := flag.Int("etcd", 1, "number of etcd members")
 	binary := flag.String("kaasd", "dist/kaasd", "path of the kaasd binary")
 	flag.Parse()
-	if err := run(*binary, *brokers, flag.Args()); err != nil {
+	if err := run(*binary, *brokers, *members, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "localcluster:", err)
 		os.Exit(1)
 	}
 }
 
-func run(binary string, brokers int, flags []string) (err error) {
+func run(binary string, brokers, members int, flags []string) (err error) {
+	if members < 1 {
+		return fmt.Errorf("etcd needs at least one member, not %d", members)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	c := &harness.Cluster{Binary: binary, Prefix: "kaasd", Flags: flags}
@@ -34,7 +38,7 @@ func run(binary string, brokers int, flags []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(c.Dir)
-	if c.Etcd, err = harness.StartEtcd(c.Dir, 1); err != nil {
+	if c.Etcd, err = harness.StartEtcd(c.Dir, members); err != nil {
 		return err
 	}
 	defer c.Etcd.Close()
@@ -49,6 +53,9 @@ func run(binary string, brokers int, flags []string) (err error) {
 	}
 
 	fmt.Println("store flags:", strings.Join(c.StoreFlags(), " "))
+	for i, m := range c.Etcd.Members {
+		fmt.Printf("etcd member %d: %s, process %d\n", i+1, m.URL(), m.PID())
+	}
 	for _, n := range c.Nodes {
 		fmt.Printf("broker %d: %s, http://%s, process %d, log %s\n", n.ID, n.Address, n.HTTP, n.PID(), n.LogFile)
 	}

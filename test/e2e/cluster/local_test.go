@@ -21,13 +21,16 @@ func TestLocalCluster(t *testing.T) {
 	t.Parallel()
 	program, tmp := filepath.Join(t.TempDir(), "localcluster"), t.TempDir()
 	harness.Run(t, exec.Command("go", "build", "-ldflags=-s", "-o", program, "kaasd/test/localcluster"))
-	cmd := exec.Command(program, "-kaasd", harness.Binary(t))
+	cmd := exec.Command(program, "-kaasd", harness.Binary(t), "-etcd", "3", "--", "--cluster-fast-commit-rate=1MiB")
 	cmd.Env = append(cmd.Environ(), "TMPDIR="+tmp)
 	p, err := harness.Start(cmd)
 	harness.Must(t, err)
 	defer p.Kill()
 	harness.Must(t, p.WaitForOutput("Ctrl-C"))
 	bootstrap := regexp.MustCompile(`bootstrap servers: (.*)`).FindStringSubmatch(p.Output())[1]
+	if got := strings.Count(p.Output(), "etcd member "); got != 3 {
+		t.Errorf("got %d members of etcd, want 3:\n%s", got, p.Output())
+	}
 
 	harness.CreateTopic(t, strings.Split(bootstrap, ","), "events", brokers, nil)
 	want := []string{"a", "b", "c"}
