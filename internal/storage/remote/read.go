@@ -18,6 +18,9 @@ func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 			return storage.Slice{}, err
 		}
 		s, err := l.read(ctx, r, &t, o)
+		if s.Records != nil && s.Next == t.end {
+			t.addCopies(&s, r, readLimit(r, o))
+		}
 		s.Offsets = o
 		if s.Loading == nil || r.Miss != storage.MissWait {
 			return s, l.clientError(ctx, err)
@@ -28,12 +31,17 @@ func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 	}
 }
 
+// readLimit returns the offset at which a read stops.
+func readLimit(r storage.Read, o storage.Offsets) int64 {
+	if r.Committed {
+		return o.LastStable
+	}
+	return o.HighWatermark
+}
+
 // read is one attempt of Read. It does not wait for the first block of the tail.
 func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offsets) (storage.Slice, error) {
-	limit := o.HighWatermark
-	if r.Committed {
-		limit = o.LastStable
-	}
+	limit := readLimit(r, o)
 	switch {
 	case r.Offset < o.Start || r.Offset > o.End:
 		return storage.Slice{}, l.outOfRange(ctx, r.Offset, o)

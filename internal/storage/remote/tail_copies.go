@@ -68,6 +68,19 @@ func (t *tail) readCopies(r storage.Read, limit int64) storage.Slice {
 	return storage.Slice{Records: list[:n], Next: list[n-1].NextOffset()}
 }
 
+// addCopies continues a read that has reached end. A fetch that has waited for its min_bytes
+// would otherwise leave the last second of records to the next one, which waits again.
+func (t *tail) addCopies(s *storage.Slice, r storage.Read, limit int64) {
+	if limit <= t.end {
+		return
+	}
+	rest := t.readCopies(storage.Read{Offset: t.end, MaxBytes: r.MaxBytes - s.Records.Size()}, limit)
+	if rest.Records != nil {
+		s.Records = joined{s.Records, rest.Records}
+		s.Next = rest.Next
+	}
+}
+
 // Size implements storage.Records.
 func (list copies) Size() int { return int(list.size()) }
 
