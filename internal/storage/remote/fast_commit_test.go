@@ -441,6 +441,18 @@ func TestSuccessorsInheritCopies(t *testing.T) {
 	})
 }
 
+// While the root names the failed broker, its WAL stays in the bucket and its copies in etcd.
+func TestInheritedCopiesAreCheckpointedSoon(t *testing.T) {
+	simulateFast(t, func(c *cluster) {
+		c.options.CheckpointInterval = LazyCheckpoints
+		c.failWithCopies("a")
+		successor := c.start()
+		successor.own(0)
+		time.Sleep(2 * inheritedAge)
+		equal(c, "sources", c.root(0).Sources, []wal.Source{{Incarnation: successor.name, Epoch: 2}})
+	})
+}
+
 func TestRetryOfAnInheritedCopyIsADuplicate(t *testing.T) {
 	simulateFast(t, func(c *cluster) {
 		produce := func(l storage.Log) bool {

@@ -29,9 +29,10 @@ type Log struct {
 
 	checkpointing *semaphore.Weighted
 
-	publishing   *semaphore.Weighted // guards the next two fields
-	root         root
-	inheritedEnd int64 // offset after the batches of earlier owners
+	inheritedEnd int64 // offset after the batches of earlier owners; constant after the takeover
+
+	publishing *semaphore.Weighted // guards root
+	root       root
 
 	mu            sync.Mutex
 	config        storage.Config

@@ -115,7 +115,7 @@ func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
 		maxBytes = min(maxBytes, early) // retention deletes nothing from the tail
 	}
 	switch {
-	case !list[0].block.own && l.session.takeovers.Load() == 0:
+	case l.startsInherited() && l.session.takeovers.Load() == 0:
 		maxAge = min(maxAge, inheritedAge)
 	case l.partition.IsInternal() && len(list) >= coordinatorBatches:
 		maxAge = min(maxAge, coordinatorAge)
@@ -131,6 +131,10 @@ func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
 	return due
 }
 
+// startsInherited reports whether a tail that is not empty begins with a batch of an earlier
+// owner. One that was inherited from etcd is in this session's own WAL. The caller holds mu.
+func (l *Log) startsInherited() bool { return l.tail.unarchived()[0].next <= l.inheritedEnd }
+
 // mayWait reports whether a tail that is not empty may wait beyond the base interval. The
 // caller holds mu.
 func (l *Log) mayWait(head walPosition) bool {
@@ -138,7 +142,7 @@ func (l *Log) mayWait(head walPosition) bool {
 	switch {
 	case l.session.store.o.CheckpointInterval != LazyCheckpoints:
 		return false
-	case !oldest.own: // it keeps the whole WAL of an earlier owner in the bucket
+	case l.startsInherited(): // it keeps the whole WAL of an earlier owner in the bucket
 		return false
 	case l.retryAt.After(oldest.added): // a checkpoint has failed, and the log may reject appends until one succeeds
 		return false
