@@ -47,7 +47,7 @@
 //	Grant.Settle   once, with the size of the response
 //
 // A produce calls JoinTopic and ChargeTopic per topic, and then Charge and Work. A
-// pool or topic rule in debt throttles a connection only for what it takes beyond an equal
+// shared limit in debt throttles a connection only for what it takes beyond an equal
 // part; see equal_part.go. Lookups by time have balances of their own; see search.go.
 //
 // # Cluster scope

@@ -7,10 +7,10 @@ import (
 	"kaasd/internal/quota/bucket"
 )
 
-// The connections of a pool or topic rule need not know of each other, so a light one must not
-// wait for the debt of the heavy ones. While the bucket is in debt, each connection is
-// therefore also charged at an equal part of the rate, and waits for the shorter of the
-// two debts. The bucket keeps its whole debt.
+// The connections of a pool, a topic rule or a share of the broker total need not know of each
+// other, so a light one must not wait for the debt of the heavy ones. While the bucket is in debt,
+// each connection is therefore also charged at an equal part of the rate, and waits for the shorter
+// of the two debts. The bucket keeps its whole debt.
 //
 // The rate holds because the parts add up to less than it: n connections get 1/(n+1) each.
 // A connection counts for longer than its credit lasts, so pausing or reconnecting gains

@@ -19,7 +19,7 @@ var produceLimits = map[string]string{
 func plainEnforcer() *Enforcer { return newEnforcer() }
 
 func TestLightProducerDoesNotWaitForSharedDebt(t *testing.T) {
-	for _, name := range []string{"pool p", "topic rule logs.*"} {
+	for name := range produceLimits {
 		simulateKind(t, model.Produce, plainEnforcer, produceLimits[name], func(s *simulation) {
 			heavy := s.start("heavy", 8, 200_000, time.Millisecond)
 			time.Sleep(20 * time.Second)
@@ -82,7 +82,7 @@ func TestReconnectingMeetsTheTightestLimit(t *testing.T) {
 
 func TestRateHoldsForNewAndOldConnectionsTogether(t *testing.T) {
 	soak.RacedInSoak(t)
-	for _, name := range []string{"pool p", "topic rule logs.*"} {
+	for name := range produceLimits {
 		for _, size := range []int{2000, 100_000} { // within and beyond the credit of an equal part
 			simulateKind(t, model.Produce, plainEnforcer, produceLimits[name], func(s *simulation) {
 				old, reconnecting := s.start("a", 4, 100_000, time.Millisecond), s.startReconnecting("b", 20, size)

@@ -63,9 +63,7 @@ func (l *sharedLimit) isPerBroker() bool {
 	return l.scope == report.ScopeBroker || l.bucket.Kind() == model.Request
 }
 
-func (l *sharedLimit) sparesLightConnections() bool {
-	return l.scope != report.ScopeBroker && l.bucket.Kind() != model.Fetch
-}
+func (l *sharedLimit) sparesLightConnections() bool { return l.bucket.Kind() != model.Fetch }
 
 // String names the limit in logs.
 func (l *sharedLimit) String() string {
