@@ -148,7 +148,7 @@ type Response struct {
 
 	// Wait, if set, must return before the payload is written; an error closes the
 	// connection. Produce uses it to wait for fsync. Meanwhile the server reads on and
-	// pipelines up to Options.MaxPipelined responses, in order.
+	// pipelines up to Options.MaxPipelined responses, or more small ones, in order.
 	Wait func(ctx context.Context) error
 
 	// Alone disables pipelining: this and all earlier responses are written before the

@@ -35,7 +35,7 @@ type Options struct {
 	SendBufferBytes    int // socket.send.buffer.bytes; 0 lets the kernel tune it
 	ReceiveBufferBytes int // socket.receive.buffer.bytes; likewise
 
-	MaxPipelined int // responses per connection that may wait for fsync
+	MaxPipelined int // responses per connection that may wait for fsync; small ones may exceed it
 
 	NoTurns bool // tenants.turns excludes the CPU
 

@@ -2,6 +2,15 @@ package server
 
 import "sync"
 
+// A client that sends a small request for each record needs a long pipeline: 200 requests per second
+// fall behind without bound if five of them wait 40 ms for each sync. So small responses may exceed
+// Options.MaxPipelined, while all of those together stay within a fraction of Options.RequestMemory.
+const (
+	maxSmallPipelined      = 1024
+	smallPipelinedFraction = 8
+	deliveryOverhead       = 1 << 10 // bytes
+)
+
 // pipeline holds a connection's responses that wait for fsync. Its goroutine runs only
 // while the queue is not empty.
 type pipeline struct {
@@ -14,7 +23,12 @@ type pipeline struct {
 
 // add queues a response, blocking while the pipeline is full.
 func (p *pipeline) add(c *conn, d delivery) error {
-	if err := p.wait(c.server.options.MaxPipelined - 1); err != nil {
+	limit := c.server.options.MaxPipelined
+	if n := p.len(); n >= limit && n < maxSmallPipelined && d.borrow(c.server) {
+		limit = maxSmallPipelined
+	}
+	if err := p.wait(limit - 1); err != nil {
+		c.server.smallPipelined.Add(-d.borrowed)
 		d.drop()
 		return err
 	}
@@ -49,10 +63,33 @@ func (p *pipeline) wait(n int) error {
 	}
 }
 
-func (p *pipeline) pending() bool {
+func (p *pipeline) len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.queue) > 0
+	return len(p.queue)
+}
+
+func (p *pipeline) pending() bool { return p.len() > 0 }
+
+// borrow reports whether d is small, and has got memory to wait beyond Options.MaxPipelined.
+func (d *delivery) borrow(s *Server) bool {
+	responseBytes := 0
+	if d.response.Payload != nil {
+		responseBytes = d.response.Payload.Size()
+	}
+	if d.requestBytes > smallFrame || responseBytes > smallFrame {
+		return false
+	}
+	bytes := int64(responseBytes + deliveryOverhead)
+	if d.frame != nil && d.frame.buffer != nil {
+		bytes += int64(len(d.frame.buffer.Bytes))
+	}
+	if s.smallPipelined.Add(bytes) > s.options.RequestMemory/smallPipelinedFraction {
+		s.smallPipelined.Add(-bytes)
+		return false
+	}
+	d.borrowed = bytes
+	return true
 }
 
 // run sends responses until the queue is empty. After a failure it aborts the connection
@@ -68,6 +105,7 @@ func (p *pipeline) run(c *conn) {
 		} else if failed = p.deliver(c, d); failed != nil {
 			c.abort(failed)
 		}
+		c.server.smallPipelined.Add(-d.borrowed)
 		if !p.pop(failed) {
 			return
 		}
@@ -84,10 +122,12 @@ func (p *pipeline) pop(failed error) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.failed = failed
-	n := copy(p.queue, p.queue[1:])
-	p.queue[n] = delivery{}
-	p.queue = p.queue[:n]
-	p.running = n > 0
+	p.queue[0] = delivery{}
+	p.queue = p.queue[1:]
+	p.running = len(p.queue) > 0
+	if !p.running {
+		p.queue = nil // an idle connection does not keep a long queue
+	}
 	select {
 	case p.progress <- struct{}{}:
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -54,7 +55,7 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 		c.receive()
 		go func() {
 			for i := range 9 {
-				c.Write(produceFrame(string(rune('a' + i))))
+				c.Write(produceFrame(string(rune('a'+i)) + strings.Repeat(" ", smallFrame)))
 			}
 			c.Write(framed([]byte{0, 3}))
 		}()
@@ -64,7 +65,7 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 		}
 		for i := range 9 {
 			h.commit <- nil
-			if got, want := string(c.receive()[2:]), string(rune('a'+i)); got != want {
+			if got, want := string(c.receive()[2:3]), string(rune('a'+i)); got != want {
 				t.Fatalf("response %d: got %q, want %q", i, got, want)
 			}
 		}
@@ -74,6 +75,45 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 	})
 	if got := h.released.Load(); got != 11 {
 		t.Errorf("got %d payloads released, want 11", got)
+	}
+}
+
+func TestSmallResponsesGetALongPipelineWithinTheirMemory(t *testing.T) {
+	const each = 3 + sizeBytes + deliveryOverhead + smallFrame
+	for memory, want := range map[int64]int{64 << 20: maxSmallPipelined, 200 * each * smallPipelinedFraction: 5 + 200} {
+		h := newCommitHandler()
+		o := testOptions()
+		o.RequestMemory = memory
+		bubble(t, o, h, func(t *testing.T, r *testServer) {
+			h.commit = make(chan error)
+			for range 2 { // the second connection finds the memory free again
+				c := r.pipe()
+				c.send(produceFrame("first"))
+				h.commit <- nil
+				c.receive()
+				h.served.Store(0)
+				const requests = maxSmallPipelined + 10
+				go func() {
+					for i := range requests {
+						c.Write(produceFrame(string([]byte{byte(i)})))
+					}
+				}()
+				synctest.Wait()
+				if got := int(h.served.Load()) - 1; got != want {
+					t.Errorf("with %d bytes: got %d pipelined responses, want %d", memory, got, want)
+				}
+				for i := range requests {
+					h.commit <- nil
+					if got := c.receive()[2]; got != byte(i) {
+						t.Fatalf("response %d: got that of request %d", i, got)
+					}
+				}
+			}
+			synctest.Wait()
+			if got := r.smallPipelined.Load(); got != 0 {
+				t.Errorf("got %d bytes still borrowed, want 0", got)
+			}
+		})
 	}
 }
 

@@ -21,7 +21,7 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 	}
 	c.request.Frame, c.request.frame = bytes, f
 	resp, err := c.serve(session)
-	d := delivery{response: resp, frame: c.request.frame}
+	d := delivery{response: resp, frame: c.request.frame, requestBytes: len(bytes)}
 	c.request.Frame, c.request.frame = nil, nil
 	if err != nil {
 		c.reset.failed.Store(session.Established())
@@ -95,6 +95,9 @@ type delivery struct {
 	response Response
 	frame    *frame
 	coalesce bool // share a packet with the next response
+
+	requestBytes int
+	borrowed     int64 // bytes in Server.smallPipelined
 }
 
 // deliver sends the response and then applies its Close or Mute.

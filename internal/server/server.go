@@ -48,9 +48,10 @@ type Server struct {
 	running  sync.WaitGroup // connection and pipeline goroutines
 	hangups  *hangupPoller  // nil without epoll
 
-	ids      atomic.Uint64
-	leftOver atomic.Int64 // muted connections that outlive their client; see awaitOneWay
-	maxConns int          // effective limit from max.connections, memory and file descriptors
+	ids            atomic.Uint64
+	smallPipelined atomic.Int64 // bytes of the responses that wait beyond Options.MaxPipelined
+	leftOver       atomic.Int64 // muted connections that outlive their client; see awaitOneWay
+	maxConns       int          // effective limit from max.connections, memory and file descriptors
 
 	mu        sync.Mutex
 	conns     map[uint64]*conn
