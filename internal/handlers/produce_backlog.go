@@ -11,11 +11,12 @@ import (
 // for concurrent use.
 type Backlog interface {
 	// AdmitProduce is called before a Produce request of size bytes is read, and does not block.
-	// Unless turn is nil, the request stays unread until turn is closed, or for maxHold.
+	// Unless turn is nil, the request stays unread until turn is closed, or for maxHold. flow is the
+	// same for all requests of a connection.
 	//
 	// Unless done is nil, it is called once: after the request's appends, or when the request is
 	// abandoned. Either can happen before turn is closed.
-	AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{}, done func())
+	AdmitProduce(writer turns.Tenant, flow *turns.Flow, size int) (turn <-chan struct{}, done func())
 }
 
 // maxHold ends the wait for a store that has stalled, so that the request meets the store's own
@@ -28,7 +29,7 @@ func (s *session) admitToStore(size int) server.Mute {
 	s.leaveBacklog() // the previous request is not served if its client has disconnected
 	var turn <-chan struct{}
 	if s.h.Backlog != nil && s.h.Cluster.Serving() {
-		turn, s.backlogDone = s.h.Backlog.AdmitProduce(s.Tenant(), size)
+		turn, s.backlogDone = s.h.Backlog.AdmitProduce(s.Tenant(), &s.flow, size)
 	}
 	stop := func() {}
 	if turn == nil && s.h.backpressure() {

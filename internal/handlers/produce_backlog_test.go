@@ -16,7 +16,7 @@ type closedBacklog struct {
 	open int // requests that are not done
 }
 
-func (b *closedBacklog) AdmitProduce(turns.Tenant, int) (<-chan struct{}, func()) {
+func (b *closedBacklog) AdmitProduce(turns.Tenant, *turns.Flow, int) (<-chan struct{}, func()) {
 	b.open++
 	return b.turn, func() { b.open-- }
 }

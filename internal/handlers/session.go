@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
@@ -52,7 +53,8 @@ type session struct {
 	rejected   rejectedBatches
 	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
-	backlogDone func() // from Backlog.AdmitProduce, until it is called
+	flow        turns.Flow // for Backlog.AdmitProduce
+	backlogDone func()     // from Backlog.AdmitProduce, until it is called
 
 	shareSessions []boundShareSession // least recently used first
 	turns         fetchTurns

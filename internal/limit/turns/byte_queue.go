@@ -6,9 +6,6 @@ import (
 )
 
 const (
-	// byteCost puts bytes on the scale of a fairQueue, so that maxCredit is 1 MB.
-	byteCost = 2 * time.Nanosecond
-
 	// A ByteQueue forgets a tenant that has sent nothing for forgetAfter, which it checks every
 	// second. Tenants beyond maxTenants share one part.
 	forgetAfter = 30 * time.Second
@@ -16,7 +13,7 @@ const (
 )
 
 // ByteQueue orders requests by their bytes as CPU does by their time: tenants get their parts by
-// weight, and a tenant's small requests go first. Its owner decides when the next one may go.
+// weight, and each part is divided as in a FlowQueue. Its owner decides when the next one may go.
 // It is not safe for concurrent use.
 type ByteQueue struct {
 	epoch    time.Time
@@ -25,18 +22,12 @@ type ByteQueue struct {
 	queue    fairQueue
 }
 
-// Ticket is a request's place in a ByteQueue.
-type Ticket struct{ conn *Conn }
-
-// Turn is closed when Next has reached the request.
-func (t Ticket) Turn() <-chan struct{} { return t.conn.wake }
-
 // NewByteQueue returns an empty queue.
 func NewByteQueue(now time.Time) *ByteQueue {
 	return &ByteQueue{epoch: now, accounts: map[Tenant]*account{}}
 }
 
-// Note records that a tenant is active. Call it for each request, before Pass and Push.
+// Note records that a tenant is active. Call it for each request, before Charge, Pass and Push.
 func (q *ByteQueue) Note(t Tenant, now time.Time) {
 	at := now.Sub(q.epoch)
 	if at-q.swept >= time.Second {
@@ -67,31 +58,48 @@ func (q *ByteQueue) Shared() bool { return len(q.accounts) > 1 }
 // Empty reports whether no request waits.
 func (q *ByteQueue) Empty() bool { return q.queue.peek() == nil }
 
-// Pass charges for a request that need not wait, because its tenant uses less than those that do.
-// While Next is not called, about 1 MB of each tenant passes.
-func (q *ByteQueue) Pass(t Tenant, bytes int64) bool {
-	return q.queue.pass(&Conn{account: q.account(t), cost: time.Duration(bytes) * byteCost})
+// Charge counts a request for which there is room.
+func (q *ByteQueue) Charge(t Tenant, flow *Flow, bytes int64) {
+	a := q.account(t)
+	a.queue.charge(flow, costOf(bytes))
+	a.unpaid = 0 // nobody waits for what has passed
+}
+
+// Pass reports whether a request may go although there is no room, and if so counts it. That is true
+// if its tenant uses less than those that wait, or its connection less than the tenant's others. While
+// Next is not called, about 1 MB of each tenant passes for each of these reasons.
+func (q *ByteQueue) Pass(t Tenant, flow *Flow, bytes int64) bool {
+	a := q.account(t)
+	cost := costOf(bytes)
+	if q.queue.pass(&Conn{account: a, cost: cost}) {
+		a.queue.charge(flow, cost)
+		return true
+	}
+	if !a.queue.pass(flow, cost) {
+		return false
+	}
+	a.unpaid += cost
+	return true
 }
 
 // Push makes a request wait.
-func (q *ByteQueue) Push(t Tenant, bytes int64) Ticket {
-	conn := &Conn{account: q.account(t), cost: time.Duration(bytes) * byteCost, wake: make(chan struct{})}
-	q.queue.push(conn)
-	return Ticket{conn}
+func (q *ByteQueue) Push(t Tenant, flow *Flow, bytes int64) Ticket {
+	ticket := newTicket(flow, bytes)
+	ticket.conn.account = q.account(t)
+	q.queue.push(ticket.conn)
+	return ticket
 }
 
 // Next gives a request its turn, and returns its size. The queue must not be Empty.
 func (q *ByteQueue) Next() (bytes int64) {
 	conn := q.queue.pop()
 	close(conn.wake)
-	return int64(conn.cost / byteCost)
+	return Ticket{conn}.Bytes()
 }
 
 // Cancel removes a request without a charge, unless it has had its turn. Call it at most once.
 func (q *ByteQueue) Cancel(t Ticket) {
-	select {
-	case <-t.Turn():
-	default:
+	if t.waits() {
 		q.queue.remove(t.conn)
 	}
 }

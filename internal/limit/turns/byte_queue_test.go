@@ -13,7 +13,7 @@ func TestBytesFollowWeightsWhileRequestsAreCanceled(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		q := NewByteQueue(time.Now())
 		tenants := []Tenant{{Pool: "a", Weight: 1}, {Pool: "b", Weight: 3}, {ClientID: "c", Weight: 1}}
-		push := func(t Tenant) Ticket { return q.Push(t, 1+random.Int64N(1e6)) }
+		push := func(t Tenant) Ticket { return q.Push(t, nil, 1+random.Int64N(1e6)) }
 		for _, tenant := range tenants {
 			for range 1 + random.IntN(30) {
 				push(tenant)
@@ -47,7 +47,7 @@ func TestByteQueueBoundsAndForgetsTenants(t *testing.T) {
 	if got := len(q.accounts); got != maxTenants+1 {
 		t.Errorf("got %d tenants, want %d", got, maxTenants+1)
 	}
-	q.Push(named(1), 1)
+	q.Push(named(1), nil, 1)
 	q.Note(named(0), now.Add(forgetAfter))
 	if got := len(q.accounts); got != 2 {
 		t.Errorf("got %d tenants, want the active and the waiting one", got)

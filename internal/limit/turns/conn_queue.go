@@ -6,21 +6,99 @@ import (
 	"time"
 )
 
-// connQueue orders the waiting connections of one tenant. Short turns overtake long ones, or a
-// heartbeat would wait for a large request of each of the tenant's producers.
+const (
+	// maxFlowCredit is how much of its equal part a connection can save. It covers the largest request
+	// of a client with default settings, so that a rare large record delays no later ones.
+	maxFlowCredit = 1 << 20 * byteCost
+
+	// maxOverdraft is how much all light connections of a tenant may pass between two turns.
+	maxOverdraft = 1 << 20 * byteCost
+
+	// A request may take only this fraction of the overdraft that is left, which keeps the rest for
+	// smaller ones.
+	overdraftDivisor = 4
+)
+
+// Flow is what one connection has used of its tenant's bytes. Its zero value is a new connection.
+// Only the queue that it is passed to uses it, under the lock of that queue's owner.
+type Flow struct {
+	queue  *connQueue
+	usedTo time.Duration // on the scale of queue.clock: above it is debt, and below it credit
+}
+
+// connQueue divides one tenant's part of a resource equally among its connections.
 //
-// A connection is due after the time that those before it need, or would need if their turns were
-// as short as its own. Nobody who arrives after that overtakes it, so long turns do not starve.
+// Short turns overtake long ones, or a heartbeat would wait for a large request of each of the tenant's
+// producers. A connection is due after the time that those before it need, or would need if their turns
+// were as short as its own. Nobody who arrives after that overtakes it, so long turns do not starve.
+//
+// A connection has only one place in the queue, so that order alone would give it about one request per
+// round, however small. A clock therefore tells what a connection that always waits has been given:
+//
+//   - A connection that is ahead of the clock is due later, when the others have had as much.
+//   - One that stays behind the clock earns credit, with which its requests pass.
+//
+// Debt and credit need a Flow. The CPU keeps none, since one of its turns serves many small requests.
 type connQueue struct {
-	waiting []*Conn       // by descending Conn.due, so the next one is last
-	backlog time.Duration // their cost
-	served  time.Duration // the cost of all earlier turns
+	waiting   []*Conn       // by descending Conn.due, so the next one is last
+	backlog   time.Duration // their cost
+	served    time.Duration // the cost of all earlier turns
+	clock     time.Duration
+	overdraft time.Duration // the cost of what has passed since the last turn
 }
 
 func (q *connQueue) len() int { return len(q.waiting) }
 
+// start returns where on the clock the next request of a flow begins. A new flow has no credit, so
+// reconnecting passes nobody.
+func (q *connQueue) start(flow *Flow) time.Duration {
+	if flow == nil {
+		return q.clock
+	}
+	if flow.queue != q {
+		*flow = Flow{queue: q, usedTo: q.clock}
+	}
+	return max(flow.usedTo, q.clock-maxFlowCredit)
+}
+
+// serve charges for a request that ends at the position end, and advances the clock by each
+// connection's part of its cost.
+func (q *connQueue) serve(flow *Flow, cost, end time.Duration) {
+	connections := time.Duration(q.len() + 1)
+	part := (cost + connections - 1) / connections
+	if flow != nil {
+		flow.usedTo = end
+		// Busy connections are not counted between their requests. A clock that ran beyond end would
+		// give them credit.
+		part = min(part, max(end-q.clock, 0))
+	}
+	q.clock += part
+	q.overdraft = 0
+}
+
+// charge is for a request that need not wait, because its tenant has room.
+func (q *connQueue) charge(flow *Flow, cost time.Duration) { q.serve(flow, cost, q.start(flow)+cost) }
+
+// pass charges for a request that goes ahead although its tenant has no room, if the flow's credit
+// and the tenant's overdraft cover it.
+func (q *connQueue) pass(flow *Flow, cost time.Duration) bool {
+	end := q.start(flow) + cost
+	if flow == nil || end > q.clock || cost > (maxOverdraft-q.overdraft)/overdraftDivisor {
+		return false
+	}
+	flow.usedTo = end
+	q.overdraft += cost
+	return true
+}
+
 func (q *connQueue) push(conn *Conn) {
-	conn.due = q.served + min(q.backlog, conn.cost*time.Duration(q.len()))
+	start := q.start(conn.flow)
+	debt := max(start-q.clock, 0)
+	others := time.Duration(q.len())
+	conn.due = q.served + min(q.backlog, conn.cost*others) + debt*others
+	// Credit pays for this request, and the rest is lost. A thousand connections that had saved up
+	// before the tenant got busy would otherwise make one round last for a thousand megabytes.
+	conn.end = max(start+conn.cost, q.clock)
 	q.backlog += conn.cost
 	at := sort.Search(q.len(), func(i int) bool { return q.waiting[i].due <= conn.due })
 	q.waiting = slices.Insert(q.waiting, at, conn)
@@ -34,6 +112,7 @@ func (q *connQueue) pop() *Conn {
 	q.waiting = slices.Delete(q.waiting, q.len()-1, q.len())
 	q.backlog -= conn.cost
 	q.served += conn.cost
+	q.serve(conn.flow, conn.cost, conn.end)
 	return conn
 }
 

@@ -86,7 +86,11 @@ type Conn struct {
 	work    atomic.Int64  // nanoseconds since the last Take
 	cost    time.Duration // of the last turn; charged for the next one, whose cost is not known yet
 	wake    chan struct{} // made for the first wait
-	due     time.Duration // on the scale of connQueue.served
+
+	// While it waits in a connQueue.
+	flow *Flow         // may be nil
+	due  time.Duration // on the scale of connQueue.served
+	end  time.Duration // Flow.usedTo after this turn
 }
 
 // AddWork counts time that was spent on the connection.

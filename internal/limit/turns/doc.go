@@ -23,6 +23,9 @@
 // CPU and ByteQueue serve the tenant that has used the least for its weight (fair_queue.go). Disk and
 // Slots serve tenants round-robin. Waits measures the waits that operators see.
 //
+// CPU, ByteQueue and the backlog then divide a tenant's part equally among its connections
+// (conn_queue.go). A Flow is what one connection has used of that part.
+//
 // # A backfill
 //
 // A disk writes 60 MB/s, and the flush interval is a second. The tenant ads offers 120 MB/s, and the
@@ -36,6 +39,8 @@
 //     its requests stay in their sockets, and one is read whenever the disk has made room.
 //  4. shop has 100 kB unwritten at most, so its requests are read at once. Its fsync takes no slot of
 //     the Disk, and waits about three times for the 13 ms.
-//  5. If shop starts a backfill too, the two alternate in the slots of the Disk. Each gets 30 MB/s, and
+//  5. ads has four connections, which get 15 MB/s each. A service of ads that sends 40 kB/s on a fifth
+//     uses less than that, so its requests pass them.
+//  6. If shop starts a backfill too, the two alternate in the slots of the Disk. Each gets 30 MB/s, and
 //     may have 15 MB unwritten.
 package turns

@@ -23,7 +23,7 @@ type account struct {
 	tenant Tenant
 	conns  int
 	used   time.Duration // on the scale of fairQueue.clock; constant while in fairQueue.waiting
-	unpaid time.Duration // the last turns of connections that have left
+	unpaid time.Duration // the last turns of connections that have left, or requests that have passed
 	queue  connQueue
 
 	activeAt atomic.Int64 // of its last request, since its owner's epoch

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxPassingRequest is the largest request with which a quiet tenant passes those that wait.
-	// A larger one is the next to go.
+	// maxPassingRequest is the largest request with which a quiet tenant or a light connection passes
+	// those that wait. A larger one is the next to go.
 	maxPassingRequest = 256 << 10
 
 	// maxUnsealed objects wait for an upload before producers do. More would only add to the delay.
@@ -33,32 +33,34 @@ type admission struct {
 
 // AdmitProduce decides when a Produce request of size bytes is read. Unless turn is nil, the
 // request waits until it is closed, and done must be called once, after that or to give up.
-func (s *Store) AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{}, done func()) {
+func (s *Store) AdmitProduce(writer turns.Tenant, flow *turns.Flow, size int) (turn <-chan struct{}, done func()) {
 	if s.o.NoTurns {
 		return nil, nil
 	}
-	return s.session.Load().writer.admit(writer, int64(size))
+	return s.session.Load().writer.admit(writer, flow, int64(size))
 }
 
-func (w *writer) admit(tenant turns.Tenant, size int64) (turn <-chan struct{}, done func()) {
+func (w *writer) admit(tenant turns.Tenant, flow *turns.Flow, size int64) (turn <-chan struct{}, done func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	a := &w.admission
 	now := time.Now()
 	a.queue.Note(tenant, now)
-	if !w.takesTurns() {
+	if w.inOutage() {
 		return nil, nil
 	}
-	early := a.window.limited() && now.Before(a.nextAt)
+	early := w.windowLimits() && now.Before(a.nextAt)
 	admitted := a.queue.Empty() && !early && w.hasRoom()
-	if !admitted && size <= maxPassingRequest {
-		admitted = a.queue.Pass(tenant, size)
+	if admitted {
+		a.queue.Charge(tenant, flow, size)
+	} else if size <= maxPassingRequest {
+		admitted = a.queue.Pass(tenant, flow, size)
 	}
 	if admitted {
 		w.pace(size, now)
 		return nil, nil
 	}
-	ticket := a.queue.Push(tenant, size)
+	ticket := a.queue.Push(tenant, flow, size)
 	w.admitWaiting()
 	return ticket.Turn(), func() {
 		w.mu.Lock()
@@ -67,24 +69,39 @@ func (w *writer) admit(tenant turns.Tenant, size int64) (turn <-chan struct{}, d
 	}
 }
 
-// takesTurns is false during an outage, so that producers get its errors. The caller holds mu.
-func (w *writer) takesTurns() bool {
-	return w.admission.queue.Shared() && !w.stalled.Load() && w.session.ctx.Err() == nil
-}
+// inOutage reports whether nobody may wait, because producers must get the outage's errors.
+func (w *writer) inOutage() bool { return w.stalled.Load() || w.session.ctx.Err() != nil }
+
+// takesTurns reports whether the backlog is kept short for the sake of other tenants. That costs PUTs,
+// so a single tenant waits only when the buffers are almost full. The caller holds mu.
+func (w *writer) takesTurns() bool { return w.admission.queue.Shared() && !w.inOutage() }
+
+// windowLimits reports whether the uploadWindow holds requests back. The caller holds mu.
+func (w *writer) windowLimits() bool { return w.takesTurns() && w.admission.window.limited() }
 
 // hasRoom reports whether a busy tenant may add to the backlog. It is false before
 // waitForCapacity blocks everyone. The caller holds mu.
 func (w *writer) hasRoom() bool {
-	if window := &w.admission.window; window.limited() && w.backlog >= window.bytes {
+	if w.windowLimits() && w.backlog >= w.admission.window.bytes {
 		return false
 	}
-	return len(w.unsealed) < maxUnsealed && !w.almostFull()
+	if w.takesTurns() && len(w.unsealed) >= maxUnsealed {
+		return false
+	}
+	return !w.almostFull()
 }
 
-// almostFull reports whether only the quiet tenants' reserve is left. The caller holds mu.
+// almostFull reports whether only the reserve for quiet tenants and light connections is left.
+// The caller holds mu.
 func (w *writer) almostFull() bool {
 	buffers := w.session.store.o.bufferBytes()
 	return w.memory >= buffers-buffers/16 || w.checkpointsBehind()
+}
+
+// fillsSoon reports whether a single tenant's requests wait for earlier objects, and will then fill the
+// open one. Sealing that for a light connection would only add PUTs. The caller holds mu.
+func (w *writer) fillsSoon() bool {
+	return !w.admission.queue.Shared() && !w.admission.queue.Empty() && len(w.sealed) > 0
 }
 
 // pace delays the request after an admitted one. A limited window is thus spread over parallel
@@ -92,7 +109,7 @@ func (w *writer) almostFull() bool {
 func (w *writer) pace(size int64, now time.Time) {
 	a := &w.admission
 	perSecond := fullPace
-	if a.window.limited() {
+	if w.windowLimits() {
 		perSecond = float64(a.window.bytes) / minUploadTarget.Seconds()
 	}
 	cost := time.Duration(float64(size) / perSecond * float64(time.Second))
@@ -106,7 +123,7 @@ func (w *writer) admitWaiting() {
 	for !a.queue.Empty() {
 		now := time.Now()
 		switch {
-		case !w.takesTurns():
+		case w.inOutage():
 			a.queue.Next()
 		case a.timed || !w.hasRoom():
 			return

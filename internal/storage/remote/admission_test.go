@@ -21,7 +21,7 @@ func hasTurn(turn <-chan struct{}) bool {
 }
 
 func (n *node) admits(tenant string, size int) bool {
-	turn, done := n.AdmitProduce(tenantNamed(tenant), size)
+	turn, done := n.AdmitProduce(tenantNamed(tenant), nil, size)
 	if done != nil {
 		defer done()
 	}
@@ -38,14 +38,14 @@ func (c *cluster) startBacklogged(upload time.Duration) (*node, storage.Log) {
 	return n, l
 }
 
-func TestOnlyABusyTenantBesideAnotherWaits(t *testing.T) {
+func TestOnlyABusyTenantWaits(t *testing.T) {
 	for _, off := range []bool{false, true} {
 		simulate(t, func(c *cluster) {
 			c.options.NoTurns = off
 			n, _ := c.startBacklogged(time.Second)
-			equal(c, "alone", n.admits("busy", 1e6), true)
+			equal(c, "alone", n.admits("busy", 1e6), off)
 			equal(c, "the quiet tenant", n.admits("quiet", 100), true)
-			turn, _ := n.AdmitProduce(tenantNamed("busy"), 1e6)
+			turn, _ := n.AdmitProduce(tenantNamed("busy"), nil, 1e6)
 			equal(c, "the busy tenant", hasTurn(turn), off)
 			equal(c, "backpressure", n.session.Load().writer.stats().backpressure, !off)
 			equal(c, "its small request", n.admits("busy", 100), off)
@@ -66,7 +66,7 @@ func TestWaitForATurnIsNoBackpressure(t *testing.T) {
 		w.mu.Unlock()
 		n.admits("quiet", 100)
 		n.admits("busy", 1e6)
-		turn, done := n.AdmitProduce(tenantNamed("busy"), 1e6)
+		turn, done := n.AdmitProduce(tenantNamed("busy"), nil, 1e6)
 		defer done()
 		equal(c, "the turn", hasTurn(turn), false)
 		equal(c, "backpressure", w.stats().backpressure, false)
@@ -104,7 +104,7 @@ func TestOutageEndsTheWaitWithItsError(t *testing.T) {
 		simulate(t, func(c *cluster) {
 			n, l := c.startBacklogged(time.Hour)
 			n.admits("quiet", 100)
-			turn, done := n.AdmitProduce(tenantNamed("busy"), 1e6)
+			turn, done := n.AdmitProduce(tenantNamed("busy"), nil, 1e6)
 			defer done()
 			equal(c, "before the outage", hasTurn(turn), false)
 			outage(n)
@@ -162,6 +162,29 @@ func TestBusyTenantsShareASlowLinkWithAShortBacklog(t *testing.T) {
 			c.Errorf("got %v, want at most 300 ms, 8 MB/s each and 18 MB/s together", r)
 		}
 	})
+}
+
+func TestLightProducerOfABusyTenantKeepsUp(t *testing.T) {
+	for name, tt := range map[string]struct {
+		connections []int
+		maxWait     time.Duration
+		maxPUTs     float64
+	}{
+		"beside another tenant": {[]int{4, 4}, 600 * time.Millisecond, 45},
+		"alone":                 {[]int{30}, 2200 * time.Millisecond, 4}, // the buffers take 1.2 s to upload
+	} {
+		simulate(t, func(c *cluster) {
+			c.options.Budgets.WAL = 2 * 24e6
+			r := neighborLoad{
+				link: 20e6, putTime: nearStore, connections: tt.connections, light: true,
+				window: minWindow, warmUp: 2 * time.Second, length: 3 * time.Second,
+			}.run(c)
+			c.Logf("%s: %v", name, r)
+			if r.p99 > tt.maxWait || r.total < 17 || r.puts > tt.maxPUTs {
+				c.Errorf("%s: got %v, want at most %v and %g PUT/s, and 17 MB/s together", name, r, tt.maxWait, tt.maxPUTs)
+			}
+		})
+	}
 }
 
 func TestWindowShrinksOnlyIfSmallUploadsAreFast(t *testing.T) {

@@ -109,8 +109,10 @@
 //     or if WaitForCapacity is about to block.
 //  2. Tenants that wait are admitted by bytes and weight, at a pace that spreads the window
 //     over parallel uploads.
-//  3. A small request passes them if its tenant uses less than they do.
+//  3. A small request passes them if its tenant uses less than they do, or its connection less
+//     than the tenant's others.
 //
+// A single tenant waits only when WaitForCapacity is about to block, so that its light connections can pass.
 // Nothing waits during a stall or after the session. A short backlog makes objects smaller,
 // down to one per Options.WALInterval. Fewer parallel uploads would save those PUTs, but
 // would lose the link to the checkpoints.

@@ -37,6 +37,7 @@ type neighborLoad struct {
 	window      int64 // at the start, if set
 	warmUp      time.Duration
 	length      time.Duration
+	light       bool    // the first busy tenant sends the small records, on one connection
 	gain        float64 // the least factor by which turns divide the quiet tenant's median
 	keeps       float64 // the least part of the throughput; 0.9 by default
 }
@@ -89,7 +90,12 @@ func tenantNamed(name string) turns.Tenant { return turns.Tenant{Pool: name, Wei
 
 // produce admits and appends a batch as the Produce handler does.
 func (n *node) produce(tenant string, l storage.Log, b record.Batch) (next int64) {
-	if turn, done := n.AdmitProduce(tenantNamed(tenant), len(b)); turn != nil {
+	return n.produceOn(nil, tenant, l, b)
+}
+
+// produceOn is produce for a connection with several requests.
+func (n *node) produceOn(flow *turns.Flow, tenant string, l storage.Log, b record.Batch) (next int64) {
+	if turn, done := n.AdmitProduce(tenantNamed(tenant), flow, len(b)); turn != nil {
 		defer done()
 		<-turn
 	}
@@ -115,15 +121,37 @@ func (n *node) saturate(ctx context.Context, tenant string, l storage.Log, size 
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	b := batchOf(strings.Repeat("x", size))
+	var flow turns.Flow
 	inFlight := make(chan struct{}, 5)
 	for inFlight <- struct{}{}; ctx.Err() == nil; inFlight <- struct{}{} {
-		next := n.produce(tenant, l, b)
+		next := n.produceOn(&flow, tenant, l, b)
 		requests.Go(func() {
 			n.c.must(l.Wait(n.c.Context(), next))
 			committed.Add(int64(size))
 			<-inFlight
 		})
 	}
+}
+
+// sampleOwnLatency is sampleLatency for a connection of a busy tenant, which does not wait for its
+// responses. It sends 200 requests per second.
+func (n *node) sampleOwnLatency(flow *turns.Flow, l storage.Log, length time.Duration) []time.Duration {
+	const period = 5 * time.Millisecond
+	var requests sync.WaitGroup
+	waits := make([]time.Duration, length/period)
+	start := time.Now()
+	for i := range waits {
+		sent := start.Add(period * time.Duration(i))
+		time.Sleep(time.Until(sent))
+		next := n.produceOn(flow, "0", l, batchOf(strings.Repeat("q", 250)))
+		requests.Go(func() {
+			n.c.must(l.Wait(n.c.Context(), next))
+			waits[i] = time.Since(sent)
+		})
+	}
+	requests.Wait()
+	slices.Sort(waits)
+	return waits
 }
 
 // sampleLatency returns the sorted waits of the quiet tenant.
@@ -162,7 +190,14 @@ func (load neighborLoad) run(c *cluster) (r neighborResult) {
 	w.mu.Lock()
 	w.admission.window.bytes = cmp.Or(load.window, maxWindow)
 	w.mu.Unlock()
-	c.must(logs[0].Wait(c.Context(), n.produce("quiet", logs[0], batchOf("q"))))
+	sample := n.sampleLatency
+	first := "quiet"
+	if load.light {
+		var flow turns.Flow
+		sample = func(l storage.Log, length time.Duration) []time.Duration { return n.sampleOwnLatency(&flow, l, length) }
+		first = "0"
+	}
+	c.must(logs[0].Wait(c.Context(), n.produce(first, logs[0], batchOf("q"))))
 	ctx, stop := context.WithCancel(c.Context())
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -175,13 +210,13 @@ func (load neighborLoad) run(c *cluster) (r neighborResult) {
 			clients.Go(func() { n.saturate(ctx, fmt.Sprint(tenant), logs[1+i%4], load.request, &committed[tenant]) })
 		}
 	}
-	n.sampleLatency(logs[0], warmUp)
+	sample(logs[0], warmUp)
 	start := time.Now()
 	bucket.puts.Store(0)
 	for i := range committed {
 		committed[i].Store(0)
 	}
-	waits := n.sampleLatency(logs[0], load.length)
+	waits := sample(logs[0], load.length)
 	seconds := time.Since(start).Seconds()
 	r = neighborResult{p50: waits[len(waits)/2], p99: waits[len(waits)*99/100], puts: float64(bucket.puts.Load()) / seconds}
 	for i := range committed {

@@ -113,6 +113,9 @@ func (w *writer) untilDue(p *pending, now time.Time) time.Duration {
 		return forCopies
 	}
 	usual := max(w.interval()-now.Sub(w.lastSeal), idleLinger-now.Sub(p.awaited))
+	if w.fillsSoon() {
+		usual = max(usual, defaultWALInterval)
+	}
 	if p.hasCopies {
 		return min(usual, forCopies)
 	}

@@ -16,8 +16,8 @@ func (s *Store) newBacklog() *backlog.Backlog {
 }
 
 // AdmitProduce implements handlers.Backlog.
-func (s *Store) AdmitProduce(writer turns.Tenant, size int) (turn <-chan struct{}, done func()) {
-	turn, done = s.backlog.Admit(writer, size)
+func (s *Store) AdmitProduce(writer turns.Tenant, flow *turns.Flow, size int) (turn <-chan struct{}, done func()) {
+	turn, done = s.backlog.Admit(writer, flow, size)
 	if turn != nil {
 		s.noteContention()
 	}

@@ -336,9 +336,9 @@ func TestWaitsEndIfNoSyncWillCome(t *testing.T) {
 			d.slow.freeAt = time.Now().Add(10 * time.Second)
 			l, writer := d.topic("busy", 1, storage.FlushInterval)[0], newTeam("busy").writer
 			d.appendMiB(l, writer, 8)
-			_, abandon := d.AdmitProduce(writer, 8<<20)
-			first, _ := d.AdmitProduce(writer, 8<<20)
-			second, _ := d.AdmitProduce(writer, 8<<20)
+			_, abandon := d.AdmitProduce(writer, nil, 8<<20)
+			first, _ := d.AdmitProduce(writer, nil, 8<<20)
+			second, _ := d.AdmitProduce(writer, nil, 8<<20)
 			abandon()
 			check := func(when string, wantFirst, wantSecond bool) {
 				synctest.Wait()
@@ -361,7 +361,7 @@ func TestChangingClientIDsShareABacklog(t *testing.T) {
 		for i := range backlog.MaxRuns + 5 {
 			d.appendMiB(l, turns.Tenant{User: "ANONYMOUS", ClientID: fmt.Sprint(i)}, 1)
 		}
-		turn, _ := d.AdmitProduce(turns.Tenant{User: "ANONYMOUS", ClientID: "new"}, 1)
+		turn, _ := d.AdmitProduce(turns.Tenant{User: "ANONYMOUS", ClientID: "new"}, nil, 1)
 		synctest.Wait()
 		if got := d.backlog.Stats().Accounts; got != backlog.MaxRuns+1 || turn == nil {
 			d.t.Errorf("got %d accounts and turn %v, want %d and a wait", got, turn, backlog.MaxRuns+1)

@@ -168,10 +168,11 @@ func (d *slowStore) produce(m *team, logs []*Log, connections, size int, rate fl
 	for i := range connections {
 		b := batch(1, 0, strings.Repeat("x", size))
 		d.clients.Go(func() {
+			var flow turns.Flow
 			time.Sleep(pause * time.Duration(i) / time.Duration(connections))
 			for ; d.ctx.Err() == nil; time.Sleep(pause) {
 				start := time.Now()
-				turn, done := d.AdmitProduce(m.writer, size)
+				turn, done := d.AdmitProduce(m.writer, &flow, size)
 				if turn != nil {
 					m.waits.Add(1)
 					<-turn

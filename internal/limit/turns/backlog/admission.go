@@ -1,7 +1,7 @@
 package backlog
 
 import (
-	"container/list"
+	"cmp"
 	"time"
 
 	"kaasd/internal/limit/turns"
@@ -72,36 +72,48 @@ func (a *account) isAhead(limits bounds) bool {
 	return a.late > 0 || time.Since(a.runs.Front().Value.(*run).since) > limits.late
 }
 
-// heldRequest is a Produce request that has had to wait.
-type heldRequest struct {
-	account *account
-	size    int64
-	turn    chan struct{}
-	place   *list.Element // in account.waiting, until its turn
-	expiry  *time.Timer   // set while it counts in account.reserved
-}
-
 // Admit decides when a Produce request of size bytes is read. Unless turn is nil, the request waits
-// until it is closed, and done must be called after its appends or to give up.
+// until it is closed, and done must be called once, after its appends or to give up. flow belongs to
+// the request's connection.
 //
-// Appends themselves never wait, so a tenant exceeds its bounds by the requests that were admitted together.
-func (b *Backlog) Admit(writer turns.Tenant, size int) (turn <-chan struct{}, done func()) {
+// Appends themselves never wait, so a tenant exceeds its bounds by the requests that were admitted
+// together, and by what its light connections may pass.
+func (b *Backlog) Admit(writer turns.Tenant, flow *turns.Flow, size int) (turn <-chan struct{}, done func()) {
 	if b.o.Disk == nil || writer == (turns.Tenant{}) {
 		return nil, nil
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	a := b.accounts[writer]
-	if !b.mustWait(a) {
-		a = b.accounts[otherClientIDs(writer)] // see MaxRuns
-		if writer.ClientID == "" || !b.mustWait(a) {
-			return nil, nil
-		}
+	a, full := b.accountOf(writer)
+	if a == nil {
+		return nil, nil
 	}
-	r := &heldRequest{account: a, size: int64(size), turn: make(chan struct{})}
-	r.place = a.waiting.PushBack(r)
+	if !full {
+		a.waiting.Charge(flow, int64(size))
+		return nil, nil
+	}
+	if a.waiting.Pass(flow, int64(size)) {
+		return nil, nil
+	}
+	ticket := a.waiting.Push(flow, int64(size))
 	b.advance(a) // the limits may have changed since its last append
-	return r.turn, func() { b.release(r) }
+	return ticket.Turn(), func() { b.leave(a, ticket) }
+}
+
+// accountOf returns the account that admits a writer's requests, if any, and whether it has no room.
+func (b *Backlog) accountOf(writer turns.Tenant) (a *account, full bool) {
+	own := b.accounts[writer]
+	if b.mustWait(own) {
+		return own, true
+	}
+	if writer.ClientID == "" {
+		return own, false
+	}
+	shared := b.accounts[otherClientIDs(writer)] // see MaxRuns
+	if b.mustWait(shared) {
+		return shared, true
+	}
+	return cmp.Or(own, shared), false
 }
 
 func (b *Backlog) mustWait(a *account) bool {
@@ -121,28 +133,24 @@ func (b *Backlog) setHeld(a *account, held bool) {
 // admitWaiting ends the wait of as many requests as the limits allow. The caller holds mu.
 func (b *Backlog) admitWaiting(a *account, limits bounds) {
 	for a.waiting.Len() > 0 && !a.isAhead(limits) {
-		r := a.waiting.Remove(a.waiting.Front()).(*heldRequest)
-		r.place = nil
-		a.reserved += r.size
-		r.expiry = time.AfterFunc(ReserveTime, func() { b.release(r) })
-		close(r.turn)
+		ticket := a.waiting.Next()
+		a.reserved += ticket.Bytes()
+		b.reservations[ticket] = time.AfterFunc(ReserveTime, func() { b.leave(a, ticket) })
 	}
 }
 
-// release gives up the place or the reservation of r. It may be called repeatedly.
-func (b *Backlog) release(r *heldRequest) {
+// leave gives up the place or the reservation of a request. After its turn, it may be called repeatedly.
+func (b *Backlog) leave(a *account, ticket turns.Ticket) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case r.place != nil:
-		r.account.waiting.Remove(r.place)
-		r.place = nil
-	case r.expiry != nil:
-		r.expiry.Stop()
-		r.expiry = nil
-		r.account.reserved -= r.size
-	default:
-		return
+	if !a.waiting.Cancel(ticket) {
+		expiry := b.reservations[ticket]
+		if expiry == nil {
+			return
+		}
+		expiry.Stop()
+		delete(b.reservations, ticket)
+		a.reserved -= ticket.Bytes()
 	}
-	b.advance(r.account)
+	b.advance(a)
 }

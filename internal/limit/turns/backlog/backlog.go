@@ -29,6 +29,8 @@ type Backlog struct {
 	writing   int                       // accounts with early writes in progress
 	held      int                       // accounts with held set
 	unwritten int64                     // the sum of all accounts
+
+	reservations map[turns.Ticket]*time.Timer // the expiry of each request that counts in account.reserved
 }
 
 // account is the backlog of one tenant.
@@ -41,13 +43,15 @@ type account struct {
 	late      int       // runs with late set
 	writes    int       // early writes in progress
 
-	waiting  list.List // of *heldRequest, in order of arrival
-	reserved int64     // bytes of the requests whose wait has just ended
-	held     bool      // a request has waited since the account was last below half of its limit
+	waiting  turns.FlowQueue
+	reserved int64 // bytes of the requests whose wait has just ended
+	held     bool  // a request has waited since the account was last below half of its limit
 }
 
 // New returns an empty Backlog.
-func New(o Options) *Backlog { return &Backlog{o: o, accounts: map[turns.Tenant]*account{}} }
+func New(o Options) *Backlog {
+	return &Backlog{o: o, accounts: map[turns.Tenant]*account{}, reservations: map[turns.Ticket]*time.Timer{}}
+}
 
 // advance acts on a change of a, and forgets a if it is idle. The caller holds mu.
 func (b *Backlog) advance(a *account) {

@@ -53,7 +53,7 @@ func (l *fakeLog) append(writer turns.Tenant, bytes int64) *fakeLog {
 }
 
 func waits(b *Backlog, writer turns.Tenant) bool {
-	turn, done := b.Admit(writer, 1000)
+	turn, done := b.Admit(writer, nil, 1000)
 	if done != nil {
 		done()
 	}
@@ -112,7 +112,7 @@ func TestWhatEndsAWait(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBacklog(fixedDisk{60e6, 1})
 			l := newLog(b).append(ads, 30e6).append(shop, 1e6)
-			turn, done := b.Admit(ads, 1000)
+			turn, done := b.Admit(ads, nil, 1000)
 			defer done()
 			tt.change(l)
 			if held := !isClosed(turn); held != tt.stillHeld {

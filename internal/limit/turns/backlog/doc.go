@@ -11,6 +11,9 @@
 //  3. They also wait while one of its syncs is half an interval late, unless it has few unsynced
 //     bytes. That lets the sync of a single busy log reach its end.
 //
+// The connections of a tenant that waits get equal bytes (turns.FlowQueue). One that uses less than
+// that passes rules 2 and 3, so its delay does not grow with the length of a backfill.
+//
 // Bytes count for their writer, because an operator often creates the topics of several teams.
 //
 // Backlog.mu follows the locks of a log, and precedes only those of Options.Disk.
