@@ -34,6 +34,12 @@ broker: {produce: 1TB}
 pools: [{name: bench, client_ids: [quotas-and-pools], produce: 1TB}]
 `
 
+// variants are brokers that run the current kaasd with other flags.
+var variants = map[string][]string{
+	"kaasd-os":       {"--log-flush", "os"}, // like Kafka, it promises nothing about a power failure
+	"kaasd-no-turns": {"--tenants-turns", "none"},
+}
+
 // environment starts brokers. Workloads without an authorizer share one Kafka, so that its
 // JVM stays warm. The others start anew for each workload.
 type environment struct {
@@ -69,6 +75,10 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 	check(b, os.WriteFile(e.keyStore, slices.Concat(pair.Key, pair.Cert), 0o600))
 	check(b, os.WriteFile(e.policyFile, []byte(policy), 0o600))
 	for _, name := range brokers {
+		if variants[name] != nil {
+			e.binaries[name] = e.binaries["kaasd"]
+			continue
+		}
 		switch name {
 		case "kaasd": // its commands also set up the releases
 		case "baseline":
@@ -82,7 +92,7 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 		default:
 			commit, ok := harness.Releases[name]
 			if !ok {
-				b.Fatalf("unknown broker %q (use kaasd, kafka, kfake or a release, such as 0.3.0)", name)
+				b.Fatalf("unknown broker %q (use kaasd, kaasd-os, kaasd-no-turns, kafka, kfake or a release, such as 0.3.0)", name)
 			}
 			e.binaries[name] = harness.Release(b, commit)
 		}
@@ -124,6 +134,7 @@ func (e *environment) command(br *broker, w workload) *exec.Cmd {
 	}
 	listeners := "PLAINTEXT://" + br.address
 	args := []string{"start", "--data-dir", br.dataDir, "--http-listen", harness.FreeAddress(), "--group-initial-rebalance-delay-ms", "0"}
+	args = append(args, variants[br.name]...)
 	if *socketBuffer != "-1" { // 0.2.0 lacks these flags, and leaves the buffers to the kernel
 		args = append(args, "--socket-send-buffer-bytes", *socketBuffer, "--socket-receive-buffer-bytes", *socketBuffer)
 	}

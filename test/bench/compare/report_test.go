@@ -91,10 +91,10 @@ func number(v float64) string {
 	return strconv.FormatFloat(v, 'f', max(0, 2-int(math.Floor(math.Log10(v)))), 64)
 }
 
-// cell formats a median. For kaasd it adds the ratio to Kafka.
+// cell formats a median. For kaasd and its variants it adds the ratio to Kafka.
 func (w workloadResult) cell(broker string, metric func(sample) float64) string {
 	v, kafka := w.median(broker, metric), w.median("kafka", metric)
-	if broker != "kaasd" || v == 0 || kafka == 0 {
+	if !strings.HasPrefix(broker, "kaasd") || v == 0 || kafka == 0 {
 		return number(v)
 	}
 	return fmt.Sprintf("%s (%.2fx)", number(v), v/kafka)

@@ -75,7 +75,7 @@ func (w slowDisk) measure(b *testing.B, env *environment, name string) (cells []
 	}
 	var results [][]float64
 	for range *rounds {
-		results = append(results, w.round(b, disk, name != "kafka"))
+		results = append(results, w.round(b, disk, name != "kafka" && name != "kaasd-os"))
 		fmt.Printf("%s: %.4g\n", b.Name(), results[len(results)-1])
 	}
 	for column := range results[0] {
@@ -88,7 +88,7 @@ func (e *environment) startWithPools(b *testing.B, name, dataDir string) *broker
 	if name == "kafka" {
 		return e.startKafka(b, "log.dirs="+dataDir)
 	}
-	node := harness.NewBroker(e.binaries[name], dataDir, slowdisk.PoolFlags(b)...)
+	node := harness.NewBroker(e.binaries[name], dataDir, append(slowdisk.PoolFlags(b), variants[name]...)...)
 	check(b, node.Start())
 	b.Cleanup(node.Kill)
 	return &broker{Process: node.Process, name: name, address: node.Address}
