@@ -6,5 +6,7 @@
 //
 // A sync fails for real on an image in a full tmpfs, as on a thin-provisioned volume.
 //
+// The tests on a slow disk also check that the light producers of a team keep up beside its backfill.
+//
 // The tests need SOAK=1, Linux and root.
 package powercut

@@ -104,7 +104,10 @@ func (d *Disk) LimitDirtyPages(bytes int) {
 }
 
 // Slow applies the limits.
-func (d *Disk) Slow() { d.set(state{BytesPerSecond: BytesPerSecond}) }
+func (d *Disk) Slow() { d.SlowTo(BytesPerSecond) }
+
+// SlowTo is Slow with another speed.
+func (d *Disk) SlowTo(bytesPerSecond int) { d.set(state{BytesPerSecond: bytesPerSecond}) }
 
 // Fast lifts the limits, and restores the power.
 func (d *Disk) Fast() { d.set(state{}) }

@@ -82,12 +82,17 @@ func (teams Teams) dial(t testing.TB, team string) *harness.Conn {
 
 func produce(conn *harness.Conn, topic string, partition int32, value []byte) error {
 	batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, value).Batch()
-	return conn.Produce(harness.Encode(conn.ClientID, &kmsg.ProduceRequest{
+	return conn.Produce(ProduceFrame(conn, topic, partition, batch))
+}
+
+// ProduceFrame returns a request with the client ID of conn, which decides its team.
+func ProduceFrame(conn *harness.Conn, topic string, partition int32, batch []byte) []byte {
+	return harness.Encode(conn.ClientID, &kmsg.ProduceRequest{
 		Version: 8, Acks: -1, TimeoutMillis: 30_000,
 		Topics: []kmsg.ProduceRequestTopic{{
 			Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}},
 		}},
-	}))
+	})
 }
 
 // Response describes one successful request.
