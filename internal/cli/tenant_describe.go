@@ -75,7 +75,7 @@ func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *st
 		return a.printJSON(result)
 	}
 	a.printTenantStatus(t, status)
-	a.printFileDifferences(file)
+	a.printFileDifferences(t, file)
 	return nil
 }
 
@@ -162,7 +162,15 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		case r.Rejections > 0:
 			state = fmt.Sprintf("%d rejected earlier", r.Rejections)
 		}
-		rows = append(rows, []string{r.Resource, format(r.Used), limit(r.Limit > 0, format(r.Limit), r.PerBroker), state})
+		used, allowed := format(r.Used), limit(r.Limit > 0, format(r.Limit), r.PerBroker)
+		if r.FairLimit > 0 {
+			allowed = format(r.FairLimit) + " (fair limit)"
+		}
+		if r.FairLimit > 0 && r.FairUsed != r.Used {
+			used += ", " + format(r.FairUsed) + " on the fullest broker"
+			allowed = format(r.FairLimit) + " per broker (fair limit)"
+		}
+		rows = append(rows, []string{r.Resource, used, allowed, state})
 	}
 	return rows
 }

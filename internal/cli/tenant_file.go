@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ func (a *app) noteFileDifferences(ctx context.Context, cluster *client.Cluster, 
 }
 
 // printFileDifferences prints nothing for a tenant that the file does not declare.
-func (a *app) printFileDifferences(file *tenantadmin.FileComparison) {
+func (a *app) printFileDifferences(t *stored.Tenant, file *tenantadmin.FileComparison) {
 	if file == nil {
 		return
 	}
@@ -66,13 +67,22 @@ func (a *app) printFileDifferences(file *tenantadmin.FileComparison) {
 	}
 	for _, name := range file.Kept {
 		key, _ := stored.FindKey(stored.Keys, name)
-		a.printLine("the tenant file does not set %s, so it stays (to turn it off, write %[1]s: %s)", name, key.Off())
+		remedy := fmt.Sprintf("write %s: %s", name, key.Off())
+		if key.KeepsTeamItems() {
+			remedy = fmt.Sprintf("run kaasd tenant set %s --unset %s", t.Name, name)
+		}
+		a.printLine("the tenant file does not set %s, so it stays (to turn it off, %s)", name, remedy)
 	}
 	for _, d := range file.Differences {
-		if d.InFile == "" {
-			a.printLine("%s differs from the tenant file, which does not set it", d.Key)
-		} else {
+		switch key, _ := stored.FindKey(stored.Keys, d.Key); {
+		case d.InFile != "":
 			a.printLine("%s differs from the tenant file, which has %s", d.Key, tenantValue(d.Key, d.InFile))
+		case key.KeepsTeamItems():
+			a.printLine("%s differs from the tenant file, whose [] does not free %s (kaasd tenant apply does)", d.Key, t.Configs[d.Key])
+		case key.KeptIfOmitted:
+			a.printLine("%s differs from the tenant file, which has %s", d.Key, key.Off())
+		default:
+			a.printLine("%s differs from the tenant file, which does not set it", d.Key)
 		}
 	}
 }

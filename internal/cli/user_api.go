@@ -74,7 +74,7 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	}
 	// The key goes first, so that the login never has full access.
 	if u.restricted {
-		if err := restrictMember(c.Context(), cluster, name); err != nil {
+		if err := u.restrictMember(c.Context(), cluster, name); err != nil {
 			return err
 		}
 	}

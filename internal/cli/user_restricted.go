@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"kaasd/internal/cli/client"
@@ -10,8 +11,9 @@ import (
 	"kaasd/internal/tenant/stored"
 )
 
-// restrictMember adds a user to the key restricted of its tenant, unless that covers it already.
-func restrictMember(ctx context.Context, cluster *client.Cluster, user string) error {
+// restrictMember adds a user to the key restricted of its tenant, even if a pattern there covers it.
+// Otherwise the user would get full access when that pattern goes.
+func (a *app) restrictMember(ctx context.Context, cluster *client.Cluster, user string) error {
 	login, err := tenantadmin.LoadLogin(ctx, cluster)
 	if err != nil {
 		return err
@@ -22,11 +24,22 @@ func restrictMember(ctx context.Context, cluster *client.Cluster, user string) e
 		return exit.Usagef("--restricted: %q would not be a member of a tenant (see kaasd tenant list)", user)
 	case t.IsAdmin(user):
 		return exit.Usagef("--restricted: %q is an admin of tenant %s, and an admin cannot be restricted", user, t.Name)
-	case t.Restricts(user):
+	case slices.Contains(t.Restricted, user) && !strings.HasSuffix(user, "*"):
 		return nil
-	case strings.ContainsAny(user, ",*[]") || user != strings.TrimSpace(user):
+	}
+	err = listAsRestricted(ctx, cluster, t, user)
+	isRefused := exit.Code(err) == exit.Rejected || exit.Code(err) == exit.Usage
+	if isRefused && t.Restricts(user) {
+		a.note("note: only a pattern restricts %s, so it gets full access if that pattern is removed; its name was not stored: %v", user, err)
+		return nil
+	}
+	return err
+}
+
+func listAsRestricted(ctx context.Context, cluster *client.Cluster, t *stored.Tenant, user string) error {
+	if strings.ContainsAny(user, ",*[]") || user != strings.TrimSpace(user) {
 		return exit.Usagef(`--restricted: a list of users cannot hold %q (leave out commas, "*", brackets and outer spaces)`, user)
 	}
-	err = cluster.AppendClusterConfig(ctx, stored.ConfigName(t.Name, stored.KeyRestricted), user)
+	err := cluster.AppendClusterConfig(ctx, stored.ConfigName(t.Name, stored.KeyRestricted), user)
 	return tenantadmin.ExplainUnknownKey(err)
 }

@@ -353,6 +353,9 @@ func (r *fileRun) checkProgress(old *stored.Tenant) {
 	for _, user := range stored.SplitList(r.keys["restricted"]) {
 		isLate = isLate || !shop.Restricts(user)
 	}
+	if r.pending("shop").Cause == tenantfile.Overwrite {
+		r.t.Fatalf("held up: by what the team has listed: %v", r.pending("shop"))
+	}
 	if r.keys["imports"] == "[]" && old.FromFile["imports"] != "" {
 		isLate = isLate || shop.Names.HasImports()
 	}

@@ -58,11 +58,20 @@ func TestTenantFileDecisions(t *testing.T) {
 		"an empty list frees only the file's items": `
 			file restricted: [a.x], protected: [t]
 			set @a.protected=t,own @a.access=acl
-			file restricted: [], protected: []
-			pending ^overwrite .*protected.*: own; .*also reset access=acl of a
-			want restricted=a.x protected=t,own
-			set @a.protected=t
-			want restricted= protected= access=acl`,
+			file restricted: [], protected: [], produce: 1
+			pending ^ $
+			want restricted= protected=own access=acl produce=1
+			restart restricted: [], protected: [], produce: 2
+			want protected=own produce=2`,
+		"an empty list frees nothing while its entry is pending": `
+			user old Read literal invoices
+			file restricted: [a.x]
+			set @a.restricted=a.x,a.own
+			file restricted: [], users: [a, a.*, old]
+			pending ^diversion .*also reset restricted=a.x,a.own of a
+			want restricted=a.x,a.own
+			file restricted: []
+			want restricted=a.own`,
 		"a written admin is not restricted": `
 			file produce: 1
 			set @a.restricted=a.x

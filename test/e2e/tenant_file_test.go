@@ -146,6 +146,7 @@ func TestEditOfTheTenantFileDoesOnlyWhatItSays(t *testing.T) {
 	onNodeAndCluster(t, harness.Binary(t), func(s *declaredTeams) {
 		s.declareUser("kim", "All", "literal", "*")
 		s.declareUser("billing", "Read", "literal", "invoices")
+		s.narrowARestrictingPattern()
 		s.editListsOfATeam()
 		s.joinAndLeaveNamespaces()
 		s.editImports()
@@ -153,6 +154,18 @@ func TestEditOfTheTenantFileDoesOnlyWhatItSays(t *testing.T) {
 		s.awaitMetric("kaasd_tenants_file_pending", 0)
 		s.await("hr", "acl add --user * --operation read --topic *", `User:\* is not only the members of tenant hr`)
 	})
+}
+
+func (s *declaredTeams) narrowARestrictingPattern() {
+	original := s.entries["shop"]
+	s.declare("shop", "self_service: true, restricted: [shop.bi, shop.ext.*]")
+	s.await("shop", "tenant describe", `shop\.ext\.\*`)
+	s.kaasd("shop", "user add shop.ext.x --restricted --generate --wait --client-properties shop.ext.x.properties")
+	s.declare("shop", original)
+	s.await("shop", "tenant describe", `restricted +shop\.bi,shop\.ext\.x\n`)
+	s.await("shop.ext.x", "topic delete shop.cards --yes", "TOPIC_AUTHORIZATION_FAILED")
+	s.kaasd("shop", "user remove shop.ext.x --yes")
+	s.kaasd("shop", "tenant set shop --restricted shop.bi")
 }
 
 func (s *declaredTeams) editListsOfATeam() {
@@ -165,8 +178,10 @@ func (s *declaredTeams) editListsOfATeam() {
 
 	s.await("admin", "tenant set shop access=acl produce=1MiB", "shop differs from the tenant file in access, .*produce")
 	s.await("admin", "tenant list", "shop differs from the tenant file in access, .*produce")
-	s.declare("shop", "restricted: []")
-	s.kaasd("admin", s.awaitPending("shop", `shop\.partner; .*reset access=acl of shop, produce=1MiB of shop`))
+	s.declare("shop", "restricted: [], fetch: 3MiB")
+	s.await("admin", "tenant describe shop", `(?s)restricted +shop\.partner\n.*fetch +3MiB.*does not free shop\.partner \(kaasd tenant apply`)
+	s.awaitMetric("kaasd_tenants_file_pending", 0)
+	s.kaasd("admin", "tenant apply tenants.yaml --only shop")
 }
 
 func (s *declaredTeams) joinAndLeaveNamespaces() {

@@ -82,6 +82,10 @@ func (k Key) Off() string {
 	return "[]"
 }
 
+// KeepsTeamItems reports whether [] in tenants.file removes only the items that the file has listed.
+// Removing the others would give access that the team has taken away.
+func (k Key) KeepsTeamItems() bool { return k.Name == KeyRestricted || k.Name == KeyProtected }
+
 // Keys lists the keys of a tenant, in the order in which to show them.
 var Keys = append([]Key{
 	{

@@ -69,6 +69,11 @@ type ResourceStatus struct {
 	Limit    int64  `json:"limit,omitempty"` // the tenant's max_ key; 0 is none
 	// PerBroker is set in a cluster if each broker allows Limit. Otherwise Limit bounds the sum.
 	PerBroker bool `json:"per_broker,omitempty"`
+	// FairLimit is this broker's fair limit, rounded down to two digits. It tells what the other tenants
+	// hold, so it is 0 unless the tenant holds half of it and Limit does not stop it first. FairUsed is
+	// the part of Used that counts against it. Take the pair with the largest ratio.
+	FairLimit int64 `json:"fair_limit,omitempty"`
+	FairUsed  int64 `json:"fair_limit_used,omitempty"`
 	// Rejections counts since the broker started, and adds up. In observe mode it includes
 	// what Limit would have rejected.
 	Rejections int64 `json:"rejections"`

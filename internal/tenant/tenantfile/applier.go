@@ -116,7 +116,7 @@ func (a *Applier) Run(ctx context.Context) error {
 func (a *Applier) Apply(ctx context.Context) {
 	// The tenants are read first: see step 3 in the package comment.
 	current := a.broker.Tenants()
-	r := round{broker: a.broker, path: a.source.opts.Path, file: a.source.active.Load(), current: current}
+	r := round{broker: a.broker, log: a.source.log, path: a.source.opts.Path, file: a.source.active.Load(), current: current}
 	r.run(ctx)
 	if ctx.Err() == nil {
 		slices.SortFunc(r.pending, byTenant)
@@ -157,6 +157,7 @@ func (a *Applier) publish(file *version, pending []Pending) {
 // round is one attempt to apply a version of the file.
 type round struct {
 	broker  Broker
+	log     *zap.Logger
 	path    string
 	file    *version
 	current *stored.Set
@@ -231,6 +232,7 @@ func (r *round) store(ctx context.Context, groups []Updates) {
 	isOfOneGroup := isObstacle || isOutdated
 	switch {
 	case err == nil:
+		r.warnAboutLeftItems(updates)
 	case isOfOneGroup && len(groups) > 1:
 		r.store(ctx, groups[:len(groups)/2])
 		r.store(ctx, groups[len(groups)/2:])
@@ -240,6 +242,23 @@ func (r *round) store(ctx context.Context, groups []Updates) {
 		r.leave(updates.names(), Pending{Cause: Waiting, Reason: shorten(err.Error())})
 	default:
 		r.leave(updates.names(), Pending{Cause: Failed, Reason: shorten(err.Error())})
+	}
+}
+
+// warnAboutLeftItems names what is still restricted or protected after an edit to [].
+func (r *round) warnAboutLeftItems(updates Updates) {
+	const message = "[] in the tenant file keeps the items that were set outside the file; " +
+		"kaasd tenant apply frees them, and resets the tenant's other keys to the file"
+	for _, u := range updates {
+		for _, key := range stored.Keys {
+			if !key.KeepsTeamItems() {
+				continue
+			}
+			if left := u.leftByEmptyList(key); len(left) > 0 {
+				r.log.Warn(message, zap.String("file", r.path), zap.String("tenant", u.Entry.Name), zap.String("key", key.Name),
+					zap.Strings("items", left), zap.String("command", r.command(Updates{u}, &Obstacle{})))
+			}
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/input/watch"
 	"kaasd/internal/tenant/stored"
@@ -41,6 +42,9 @@ type fixture struct {
 	tenants *stored.Set
 	commits int
 
+	log      *zap.Logger
+	warnings *observer.ObservedLogs
+
 	blocked    string // the tenant that has an obstacle
 	isFollower bool
 	reports    []Report
@@ -51,6 +55,8 @@ func newFixture(t *testing.T, entries ...string) *fixture {
 	path := filepath.Join(t.TempDir(), "tenants.yaml")
 	f := &fixture{t: t, opts: Options{Path: path, HasAuthorizer: true, SuperUsers: []string{"root"}, MemoryLimit: 64 << 20}}
 	must(t, os.WriteFile(path, []byte(fileOf(entries...)), 0o600))
+	core, warnings := observer.New(zap.WarnLevel)
+	f.log, f.warnings = zap.New(core), warnings
 	f.restart()
 	return f
 }
@@ -80,7 +86,7 @@ func (f *fixture) Store(_ context.Context, updates Updates) error {
 
 func (f *fixture) restart() {
 	f.reg = prometheus.NewRegistry()
-	source, err := Open(f.opts, zap.NewNop(), f.reg)
+	source, err := Open(f.opts, f.log, f.reg)
 	must(f.t, err)
 	f.Applier = NewApplier(source, f, f.reg)
 	f.Apply(f.t.Context())
@@ -302,11 +308,33 @@ func TestOmittedKeysOfTheTeamStay(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", key, got, want)
 		}
 	}
-	f.declare("name: a, restricted: []")
-	f.want("a", "restricted", "")
-	f.set("a", "restricted", "a.viewer")
-	f.restart()
-	f.want("a", "restricted", "a.viewer")
+	f.declare("name: a, protected: []")
+	f.want("a", "protected", "orders")
+}
+
+func TestEmptyListKeepsAndNamesTheItemsOfTheTeam(t *testing.T) {
+	const lists = "restricted: [%s.bi], protected: [orders]"
+	f := newFixture(t, "name: a, "+fmt.Sprintf(lists, "a"), "name: b, "+fmt.Sprintf(lists, "b"))
+	f.set("a", "restricted", "a.bi,a.partner")
+	f.set("a", "protected", "orders,cards,audit")
+	f.declare("name: a, restricted: [], protected: [], produce: 1", "name: b, restricted: [], protected: []")
+	f.restart() // warns no second time
+	f.wantPending()
+	f.want("a", "produce", "1")
+	f.want("a", "restricted", "a.partner")
+	f.want("a", "protected", "cards,audit")
+	f.want("b", "restricted", "")
+	f.want("b", "protected", "")
+
+	var got []string
+	for _, line := range f.warnings.All() {
+		fields := line.ContextMap()
+		got = append(got, fmt.Sprintf("%s %s %v: %s", fields["tenant"], fields["key"], fields["items"], fields["command"]))
+	}
+	command := "kaasd tenant apply " + f.opts.Path + " --only a"
+	if want := []string{"a restricted [a.partner]: " + command, "a protected [cards audit]: " + command}; !slices.Equal(got, want) {
+		t.Errorf("got the warnings %q, want %q", got, want)
+	}
 }
 
 func TestNoteOfOmittedAdminsWaitsForAllBrokersAndIsNeverPending(t *testing.T) {

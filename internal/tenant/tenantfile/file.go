@@ -253,7 +253,7 @@ func valueText(name string, n *yaml.Node) (string, error) {
 	for _, item := range items {
 		switch {
 		case textfile.IsNull(item) && key.KeptIfOmitted:
-			return "", errorAt(item, "%s has no value (write %s to turn it off; if you omit the key, it stays)", name, key.Off())
+			return "", errorAt(item, "%s has no value (write %s for none; if you omit the key, it stays)", name, key.Off())
 		case textfile.IsNull(item):
 			return "", errorAt(item, "%s has no value (omit the key to remove it)", name)
 		case item.Kind != yaml.ScalarNode:

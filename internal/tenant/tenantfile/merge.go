@@ -3,7 +3,6 @@ package tenantfile
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"kaasd/internal/tenant/stored"
@@ -24,7 +23,7 @@ func (u Update) changes() map[string]string {
 		value, isSet := declared[key.Name]
 		switch {
 		case isSet == wasSet && value == last:
-		case key.ByAdmin && value != "":
+		case key.ByAdmin && value != "", isSet && key.KeepsTeamItems():
 			changes[key.Name] = mergeItems(key.Name, old.Configs[key.Name], last, value)
 		case isSet || !key.KeptIfOmitted:
 			changes[key.Name] = value
@@ -88,18 +87,10 @@ func (all Updates) Overwrites() (reasons []string) {
 		if u.Old == nil {
 			continue
 		}
-		changes := u.changes()
 		for _, key := range []string{stored.KeyUsers, stored.KeyAdmins} {
 			if u.replacesByDefault(key) {
 				reasons = append(reasons, fmt.Sprintf("tenant %s would get the default %s %s (to keep its own, write %[2]s: [%[4]s])",
 					u.Old.Name, key, u.Entry.Configs[key], u.Old.Configs[key]))
-			}
-		}
-		for _, key := range []string{stored.KeyRestricted, stored.KeyProtected} {
-			value, isChanged := changes[key]
-			if freed := u.itemsOfTeam(key); isChanged && value == "" && len(freed) > 0 {
-				reasons = append(reasons, fmt.Sprintf("%s: [] would free what tenant %s has listed outside the file: %s",
-					key, u.Old.Name, strings.Join(freed, ", ")))
 			}
 		}
 	}
@@ -116,13 +107,12 @@ func (u Update) replacesByDefault(key string) bool {
 	return isDefault && isFromAPI && !stored.SameItems(stored.SplitList(current), stored.SplitList(u.Entry.Configs[key]))
 }
 
-// itemsOfTeam returns the stored items that are not from the file, and that would still have an effect.
-func (u Update) itemsOfTeam(key string) []string {
-	fromFile := itemsOf(key, u.Old.FromFile[key])
-	return slices.DeleteFunc(stored.SplitList(u.Old.Configs[key]), func(item string) bool {
-		isStale := key == stored.KeyRestricted && !u.Old.MatchesMember(item) && !u.Entry.MatchesMember(item)
-		return fromFile[item] != "" || isStale
-	})
+// leftByEmptyList returns the items that stay although the update changes a list to [].
+func (u Update) leftByEmptyList(key stored.Key) []string {
+	if declared, isSet := u.Entry.Declared()[key.Name]; !isSet || declared != "" {
+		return nil
+	}
+	return stored.SplitList(u.changes()[key.Name])
 }
 
 // resetByApply names the stored keys that kaasd tenant apply changes beyond the file's own change.
