@@ -25,7 +25,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, instance: a, quota: produce, user: alice}
             exp_annotations:
-              summary: alice is throttled by its produce quota
+              summary: user alice is throttled by its produce quota
               description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
               runbook: docs/alerts.md#kaasdclientthrottled
       - eval_time: 30m
@@ -33,7 +33,36 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: produce, user: alice}
             exp_annotations:
-              summary: alice uses 100% of its produce quota
+              summary: user alice uses 100% of its produce quota
+              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
+              runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: a client of a user, and one with neither name
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="produce",user="crm",client_id="sync"}', values: '0+48x60'}
+      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="fetch"}', values: '0+48x60'}
+      - {series: 'kaasd_quota_entity_bytes_total{instance="a",quota="produce",user="crm",client_id="sync"}', values: '0+60000x60'}
+      - {series: 'kaasd_quota_entity_limit_bytes_per_second{instance="a",quota="produce",user="crm",client_id="sync"}', values: '1000x60'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: KaasdClientThrottled
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: sync}
+            exp_annotations:
+              summary: client sync of user crm is throttled by its produce quota
+              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
+              runbook: docs/alerts.md#kaasdclientthrottled
+          - exp_labels: {severity: info, instance: a, quota: fetch}
+            exp_annotations:
+              summary: a client without an ID is throttled by its fetch quota
+              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
+              runbook: docs/alerts.md#kaasdclientthrottled
+      - eval_time: 30m
+        alertname: KaasdQuotaNearLimit
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: sync}
+            exp_annotations:
+              summary: client sync of user crm uses 100% of its produce quota
               description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: request time and partition changes near their limits
@@ -61,7 +90,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: request, client_id: loadgen}
             exp_annotations:
-              summary: loadgen uses 96% of its request quota
+              summary: client loadgen uses 96% of its request quota
               description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: a broker that is down, not ready, or failing
@@ -785,6 +814,40 @@ tests:
               summary: tenant p holds over 80% of its limit on groups
               description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
               runbook: docs/alerts.md#kaasdtenantnearlimit
+  - name: KaasdTenantNearLimit at a fair limit, once, and not for what is evicted
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_tenant_usage{instance="a",pool="shop",resource="storage"}', values: '35x30'}
+      - {series: 'kaasd_tenant_limit{instance="a",pool="shop",resource="storage"}', values: '200x30'}
+      - {series: 'kaasd_tenant_fair_limit{instance="a",pool="shop",resource="storage"}', values: '37x30'}
+      - {series: 'kaasd_tenant_usage{instance="a",user="u",resource="offsets"}', values: '9x30'}
+      - {series: 'kaasd_tenant_fair_limit{instance="a",user="u",resource="offsets"}', values: '10x30'}
+      - {series: 'kaasd_tenant_usage{instance="a",pool="shop",resource="connections"}', values: '9x30'}
+      - {series: 'kaasd_tenant_limit{instance="a",pool="shop",resource="connections"}', values: '11x30'}
+      - {series: 'kaasd_tenant_fair_limit{instance="a",pool="shop",resource="connections"}', values: '10x30'}
+      - {series: 'kaasd_tenant_usage{instance="a",pool="web",resource="storage"}', values: '6x30'}
+      - {series: 'kaasd_tenant_fair_limit{instance="a",pool="web",resource="storage"}', values: '10x30'}
+      - {series: 'kaasd_tenant_usage{instance="a",pool="web",resource="fetch_sessions"}', values: '10x30'}
+      - {series: 'kaasd_tenant_fair_limit{instance="a",pool="web",resource="fetch_sessions"}', values: '10x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdTenantNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: shop, resource: storage}
+            exp_annotations:
+              summary: tenant shop holds over 80% of its limit on storage
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
+              runbook: docs/alerts.md#kaasdtenantnearlimit
+          - exp_labels: {severity: warning, user: u, resource: offsets}
+            exp_annotations:
+              summary: tenant u holds over 80% of its limit on offsets
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
+              runbook: docs/alerts.md#kaasdtenantnearlimit
+          - exp_labels: {severity: warning, instance: a, pool: shop, resource: connections}
+            exp_annotations:
+              summary: tenant shop holds over 80% of its limit on connections
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
+              runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantRejected
     interval: 1m
     input_series:
@@ -877,13 +940,25 @@ tests:
     input_series:
       - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="pool",name="p",direction="produce"}', values: '0+50x30'}
       - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="topic",name="t",direction="produce"}', values: '0+5x30'}
+      - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="topic",name="t",direction="fetch"}', values: '0+50x30'}
+      - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="broker",direction="fetch"}', values: '0+50x30'}
     alert_rule_test:
       - eval_time: 25m
         alertname: KaasdSharedLimitThrottling
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, scope: pool, name: p, direction: produce}
             exp_annotations:
-              summary: the pool limit p throttles produce on a
+              summary: the limit of tenant p throttles produce on a
+              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
+              runbook: docs/alerts.md#kaasdsharedlimitthrottling
+          - exp_labels: {severity: warning, instance: a, scope: topic, name: t, direction: fetch}
+            exp_annotations:
+              summary: the topic rule t throttles fetch on a
+              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
+              runbook: docs/alerts.md#kaasdsharedlimitthrottling
+          - exp_labels: {severity: warning, instance: a, scope: broker, direction: fetch}
+            exp_annotations:
+              summary: the broker total throttles fetch on a
               description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
   - interval: 1m

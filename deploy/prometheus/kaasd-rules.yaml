@@ -240,17 +240,22 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: '{{ $labels.user }}{{ $labels.client_id }} is throttled by its {{ $labels.quota }} quota'
+          summary: >-
+            {{ with $labels.client_id }}client {{ . }}{{ with $labels.user }} of user {{ . }}{{ end }}
+            {{- else }}{{ with $labels.user }}user {{ . }}{{ else }}a client without an ID{{ end }}{{ end }}
+            is throttled by its {{ $labels.quota }} quota
           description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
           runbook: docs/alerts.md#kaasdclientthrottled
       - alert: KaasdTenantNearLimit
         expr: |-
           sum by (job, pool, resource) (kaasd_tenant_usage{resource=~"storage|partitions|groups"}) / max by (job, pool, resource) (kaasd_tenant_limit) > 0.8
           or kaasd_tenant_usage{resource="connections"} / kaasd_tenant_limit > 0.8
+          or on (job, pool, user, resource) max by (job, pool, user, resource) (
+            kaasd_tenant_usage{resource!~"transactional_id_bytes|fetch_sessions|fetch_session_bytes|producers"} / kaasd_tenant_fair_limit) > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: tenant {{ $labels.pool }} holds over 80% of its limit on {{ $labels.resource }}
+          summary: tenant {{ or $labels.pool $labels.user }} holds over 80% of its limit on {{ $labels.resource }}
           description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
           runbook: docs/alerts.md#kaasdtenantnearlimit
       - alert: KaasdTenantRejected
@@ -292,7 +297,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: the {{ $labels.scope }} limit {{ $labels.name }} throttles {{ $labels.direction }} on {{ $labels.instance }}
+          summary: >-
+            {{ if eq $labels.scope "pool" }}the limit of tenant {{ $labels.name }}
+            {{- else if eq $labels.scope "topic" }}the topic rule {{ $labels.name }}{{ else }}the broker total{{ end }}
+            throttles {{ $labels.direction }} on {{ $labels.instance }}
           description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
           runbook: docs/alerts.md#kaasdsharedlimitthrottling
       - alert: KaasdQuotaNearLimit
@@ -300,7 +308,10 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: '{{ $labels.user }}{{ $labels.client_id }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota'
+          summary: >-
+            {{ with $labels.client_id }}client {{ . }}{{ with $labels.user }} of user {{ . }}{{ end }}
+            {{- else }}{{ with $labels.user }}user {{ . }}{{ else }}a client without an ID{{ end }}{{ end }}
+            uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota
           description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
           runbook: docs/alerts.md#kaasdquotanearlimit
   - name: kaasd-cluster

@@ -89,6 +89,34 @@ tests:
               summary: tenant bank holds over 80% of its limit on connections
               description: At the limit, its requests are rejected.
               runbook: docs/alerts.md#alerts-for-a-team
+  - name: a fair limit counts for each broker, with or without a higher limit, but not for what is evicted
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_team_usage{tenant="shop",resource="storage",broker="1"}', values: '35x30'}
+      - {series: 'kaasd_team_limit{tenant="shop",resource="storage",broker="1",per_broker="false"}', values: '200x30'}
+      - {series: 'kaasd_team_fair_limit{tenant="shop",resource="storage",broker="1"}', values: '37x30'}
+      - {series: 'kaasd_team_usage{tenant="shop",resource="offsets",broker="1"}', values: '9x30'}
+      - {series: 'kaasd_team_fair_limit{tenant="shop",resource="offsets",broker="1"}', values: '10x30'}
+      - {series: 'kaasd_team_usage{tenant="web",resource="offsets",broker="1"}', values: '6x30'}
+      - {series: 'kaasd_team_fair_limit{tenant="web",resource="offsets",broker="1"}', values: '10x30'}
+      - {series: 'kaasd_team_usage{tenant="web",resource="offsets",broker="2"}', values: '6x30'}
+      - {series: 'kaasd_team_fair_limit{tenant="web",resource="offsets",broker="2"}', values: '10x30'}
+      - {series: 'kaasd_team_usage{tenant="web",resource="fetch_sessions",broker="1"}', values: '10x30'}
+      - {series: 'kaasd_team_fair_limit{tenant="web",resource="fetch_sessions",broker="1"}', values: '10x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdTeamNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, resource: storage}
+            exp_annotations:
+              summary: tenant shop holds over 80% of its limit on storage
+              description: At the limit, its requests are rejected.
+              runbook: docs/alerts.md#alerts-for-a-team
+          - exp_labels: {severity: warning, tenant: shop, resource: offsets}
+            exp_annotations:
+              summary: tenant shop holds over 80% of its limit on offsets
+              description: At the limit, its requests are rejected.
+              runbook: docs/alerts.md#alerts-for-a-team
   - name: a group that falls behind, but not one that catches up or has little lag
     interval: 1m
     input_series:

@@ -23,6 +23,8 @@ groups:
           sum by (tenant, resource) (max by (tenant, resource, broker) (kaasd_team_usage{resource=~"storage|partitions|groups"}))
             / max by (tenant, resource) (kaasd_team_limit) > 0.8
           or max by (tenant, resource) (kaasd_team_usage{resource="connections"} / ignoring (per_broker) kaasd_team_limit) > 0.8
+          or max by (tenant, resource) (
+            kaasd_team_usage{resource!~"transactional_id_bytes|fetch_sessions|fetch_session_bytes|producers"} / kaasd_team_fair_limit) > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:

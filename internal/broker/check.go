@@ -3,13 +3,18 @@ package broker
 import (
 	"cmp"
 	"errors"
+	"io/fs"
+	"path/filepath"
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/config"
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // CheckFiles loads the credentials, certificates, web config, policy and tenants as startup does.
@@ -22,8 +27,36 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	if cfg.Cluster.Enabled() {
 		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
-	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(),
-		b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}), b.openTenantFile())
+	err := errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(),
+		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
+	if err == nil {
+		b.checkStorageLimits()
+	}
+	return err
+}
+
+// checkStorageLimits compares the limits in the files with the size of the data directory's disk.
+func (b *Broker) checkStorageLimits() {
+	if b.cfg.Cluster.Enabled() || b.cfg.DataDir == config.InMemory {
+		return
+	}
+	fsys, dir := cmp.Or(b.cfg.Storage.FS, vfs.OS()), b.cfg.DataDir
+	size, err := fsys.Total(dir)
+	for errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) { // the first start creates it
+		dir = filepath.Dir(dir)
+		size, err = fsys.Total(dir)
+	}
+	if err != nil {
+		return
+	}
+	var declared *stored.Set
+	if b.tenantFile != nil {
+		declared = b.tenantFile.Tenants()
+	}
+	ledger := tenant.New(b.log)
+	ledger.SetPolicy(b.policySources.file.WithStored(declared).Tenants())
+	ledger.SetFree(tenant.Storage, size-b.cfg.Storage.DiskReserve)
+	ledger.WarnAboutStorageLimits()
 }
 
 // checkDataDir rejects a data directory of Apache Kafka, of the other mode or of another

@@ -64,10 +64,13 @@ func (singleNode) close()                          {}
 
 // runDiskBudget keeps the disk budget current until ctx is canceled.
 func (n singleNode) runDiskBudget(ctx context.Context) error {
-	for ctxtime.Sleep(ctx, time.Second) {
+	for {
 		n.setDiskBudget()
+		n.b.tenants.WarnAboutStorageLimits()
+		if !ctxtime.Sleep(ctx, time.Second) {
+			return nil
+		}
 	}
-	return nil
 }
 
 // setDiskBudget lets the tenants divide the space above log.disk.reserve.

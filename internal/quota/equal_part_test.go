@@ -7,6 +7,8 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/tenant/stored"
 	"kaasd/test/soak"
 )
 
@@ -103,6 +105,20 @@ func TestCauseNamesSharedLimit(t *testing.T) {
 		if got := c.Cause(throttle); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestCauseDoesNotCallAStoredTenantAPool(t *testing.T) {
+	shop, err := stored.Parse("shop", map[string]string{"users": "a", "produce": "1000"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := newEnforcer()
+	e.SetPolicy(new(policy.Policy).WithStored(stored.NewSet(nil).With("shop", shop)))
+	c := e.Client("a", "")
+	_, throttle := transfer(c, model.Produce, "t", 1e6)
+	if got, want := c.Cause(throttle), "tenant shop"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -22,6 +22,7 @@ type sharedLimit struct {
 	scope, name string
 	bucket      *bucket.Bucket
 	observe     atomic.Bool
+	stored      atomic.Bool  // the pool is a stored tenant
 	reserved    atomic.Int64 // bytes held by fetches in progress
 	traffic     usage.Counter
 	total       *brokerTotal // if this is a share, else nil
@@ -67,15 +68,19 @@ func (l *sharedLimit) sparesLightConnections() bool { return l.bucket.Kind() != 
 
 // String names the limit in logs.
 func (l *sharedLimit) String() string {
+	pool := "pool " + l.name
+	if l.stored.Load() {
+		pool = "tenant " + l.name
+	}
 	switch {
 	case l.scope == report.ScopeBroker:
 		return "share of the broker total"
 	case l.scope == report.ScopeTopic:
 		return "topic rule " + l.name
 	case l.bucket.Kind() == model.Request:
-		return "request time of pool " + l.name
+		return "request time of " + pool
 	}
-	return "pool " + l.name
+	return pool
 }
 
 func (l *sharedLimit) isLimited() bool  { return l.bucket.IsLimited() }

@@ -148,6 +148,9 @@ func (s *sharedState) setPools(now int64) {
 		p.Pool, p.tenant.weight = config, config.Weight
 		p.limits.configure(config.Rates, now)
 		p.request.configure(config.Request*model.Percent, policy.DefaultBurst, config.Observe, now)
+		for _, l := range append(p.limits[:], p.request) {
+			l.stored.Store(config.Stored != nil)
+		}
 		s.pools = append(s.pools, p)
 	}
 	s.limitsRequests.Store(slices.ContainsFunc(s.pools, func(p *pool) bool { return p.Request > 0 }))

@@ -15,6 +15,9 @@ import (
 // maxIdle bounds the users that hold nothing and are kept only for their counters.
 const maxIdle = 4096
 
+// unbounded is the largest amount of a resource. Sums of it do not overflow.
+const unbounded = 1 << 60
+
 // Ledger holds the accounts of all tenants of one broker. It is safe for concurrent use.
 type Ledger struct {
 	log        *zap.Logger
@@ -29,6 +32,8 @@ type Ledger struct {
 	policy   Policy
 	accounts map[Name]*account
 	holdings map[*Holding]struct{}
+
+	warnedLimits int64 // see WarnAboutStorageLimits
 }
 
 // pot is the broker-wide state of one resource.
@@ -63,6 +68,17 @@ type account struct {
 	// Guarded by Ledger.mu.
 	holdings  int
 	idleSince time.Time // when the last Holding left
+}
+
+// logName names a stored tenant as the other log lines do. a may be nil.
+func (a *account) logName() string {
+	switch {
+	case a == nil:
+		return UnownedLabel
+	case a.isStored():
+		return a.name.Pool
+	}
+	return a.name.String()
 }
 
 // New returns a Ledger without pools and budgets.
@@ -110,7 +126,6 @@ func (l *Ledger) BudgetSize(r Resource) int64 {
 // SetFree sets the budget of a resource to what is held plus free. It is for a resource
 // that others use too, such as a disk.
 func (l *Ledger) SetFree(r Resource, free int64) {
-	const unbounded = 1 << 60 // sums of it do not overflow
 	l.SetBudget(r, Budget{Size: l.Total(r) + min(max(free, 0), unbounded)})
 }
 
@@ -119,14 +134,23 @@ func (l *Ledger) Total(r Resource) int64 { return l.pots[r].total.Load() }
 
 // Largest returns the tenant that holds the most of r, and how much that is.
 func (l *Ledger) Largest(r Resource) (name Name, used int64) {
+	a, used := l.largest(r)
+	if a == nil {
+		return Name{}, 0
+	}
+	return a.name, used
+}
+
+// largest returns nil if no tenant holds any of r.
+func (l *Ledger) largest(r Resource) (holder *account, used int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.accounts {
 		if n := a.used[r].Load(); n > used {
-			name, used = a.name, n
+			holder, used = a, n
 		}
 	}
-	return name, used
+	return holder, used
 }
 
 // isShared reports whether the fair rule applies to a tenant's use of r. Storage is shared

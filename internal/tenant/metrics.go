@@ -20,6 +20,8 @@ var (
 		"What the tenant holds on this broker, in bytes or as a count.", resourceLabels...)
 	limitDesc = metric.NewDesc("kaasd_tenant_limit",
 		"Limit of the pool in the quota policy.", resourceLabels...)
+	fairLimitDesc = metric.NewDesc("kaasd_tenant_fair_limit",
+		"The tenant's fair limit on this broker, once it holds half of that and has no lower limit.", resourceLabels...)
 	rejectionsDesc = metric.NewDesc("kaasd_tenant_rejections_total",
 		"Requests of the tenant that were rejected at a limit or at the broker's capacity, or that a limit in observe mode would have.",
 		resourceLabels...)
@@ -95,7 +97,7 @@ func (c *Collector) HasSeries(pool string) bool {
 // Descs implements metric.Source.
 func (*Collector) Descs() []*metric.Desc {
 	return []*metric.Desc{
-		usageDesc, limitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, waitSecondsDesc,
+		usageDesc, limitDesc, fairLimitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, waitSecondsDesc,
 		budgetUsageDesc, budgetLimitDesc,
 	}
 }
@@ -240,6 +242,9 @@ func (s *Status) collect(out *metric.Table, pool, user string) {
 		out.Counter(rejectionsDesc, float64(rejections), pool, user, r.String())
 		if allowed > 0 {
 			out.Gauge(limitDesc, float64(allowed), pool, user, r.String())
+		}
+		if fair := s.NearFairLimit(r); fair > 0 {
+			out.Gauge(fairLimitDesc, float64(fair), pool, user, r.String())
 		}
 	}
 	for cause := range turns.NumCauses {

@@ -35,7 +35,6 @@ type Rejection struct {
 	Limit    int64
 	Observed bool // the limit is in observe mode, so the growth is allowed
 
-	stored         bool  // the limit is a stored tenant's
 	wanted, excess int64 // the growth, and its part above the limit
 	ledger         *Ledger
 	account        *account
@@ -61,7 +60,6 @@ func (l *Ledger) probe(a *account, ruled bool, r Resource, n, planned, plannedBy
 		if everywhere := a.total(r) + planned; everywhere+n > pool.Limits[r] {
 			overLimit = reject(Limited, everywhere, pool.Limits[r])
 			overLimit.Observed = pool.Observe
-			overLimit.stored = pool.Stored
 			overLimit.excess = everywhere + n - pool.Limits[r]
 		}
 	}
@@ -179,7 +177,7 @@ func (h *Holding) CountRejection(r Resource) {
 
 func (j *Rejection) log(details []zap.Field) {
 	l := j.ledger
-	tenant := j.Tenant.String()
+	tenant := j.account.logName()
 	suppressed, ok := l.logLimiter.Allow(j.Resource.String(), tenant, time.Now())
 	if !ok {
 		return
@@ -195,8 +193,8 @@ func (j *Rejection) log(details []zap.Field) {
 	case j.Cause == Unfair:
 		l.log.Warn("request rejected: tenant has reached its fair limit; "+resources[j.Resource].remedy, fields...)
 	default:
-		largest, held := l.Largest(j.Resource)
-		fields = append(fields, zap.Stringer("largest_holder", largest), zap.Int64("largest_holder_used", held))
+		largest, held := l.largest(j.Resource)
+		fields = append(fields, zap.String("largest_holder", largest.logName()), zap.Int64("largest_holder_used", held))
 		l.log.Warn("request rejected: the broker's capacity is used up; "+resources[j.Resource].remedy, fields...)
 	}
 }
@@ -205,12 +203,15 @@ func (j *Rejection) log(details []zap.Field) {
 func (j *Rejection) Error() string {
 	r := j.Resource
 	used, allowed := r.Format(j.Used), r.Format(j.Limit)
+	holder := j.Tenant.String()
+	if j.account.isStored() {
+		holder = DescribePool(j.Tenant.Pool, true)
+	}
 	switch j.Cause {
 	case Limited:
-		holder := DescribePool(j.Tenant.Pool, j.stored)
 		return fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
 	case Unfair:
-		return fmt.Sprintf("%s holds %s of %s, and its fair limit is %s (%s)", j.Tenant, used, r, allowed, resources[r].remedy)
+		return fmt.Sprintf("%s holds %s of %s, and its fair limit is %s (%s)", holder, used, r, allowed, resources[r].remedy)
 	}
 	return fmt.Sprintf("the broker's capacity for %s is used up: %s of %s are in use (%s)", r, used, allowed, resources[r].remedy)
 }

@@ -92,3 +92,19 @@ func (r Resource) Format(amount int64) string {
 	}
 	return strconv.FormatInt(amount, 10)
 }
+
+// RoundDown keeps the first two digits of an amount of r, in the unit in which Format shows it.
+func (r Resource) RoundDown(amount int64) int64 {
+	unit := int64(1)
+	for r.IsBytes() && amount/unit >= 1024 {
+		unit *= 1024
+	}
+	if unit > 1 && amount/unit < 10 { // such as 1.5 GiB
+		tenths := amount % unit * 10 / unit
+		return amount - amount%unit + tenths*unit/10
+	}
+	for amount/unit >= 100 {
+		unit *= 10
+	}
+	return amount - amount%unit
+}

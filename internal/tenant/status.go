@@ -23,6 +23,17 @@ type Status struct {
 	RejectedBy [NumResources]string
 }
 
+// NearFairLimit returns the fair limit on r once the tenant holds half of it, unless its own limit
+// stops it first. Otherwise it returns 0.
+func (s *Status) NearFairLimit(r Resource) int64 {
+	fair := s.Fair[r]
+	stopsEarlier := s.Limits[r] > 0 && s.Limits[r] <= fair && !s.Observe
+	if stopsEarlier || 2*s.Used[r] < fair {
+		return 0
+	}
+	return fair
+}
+
 // Counters are the cumulative counts of a tenant.
 type Counters struct {
 	Rejections                  Amounts // including those that were only observed

@@ -32,6 +32,7 @@ var (
 
 	usageDesc      = brokerDesc("usage", "What the tenant holds, in bytes or as a count.", "resource")
 	limitDesc      = brokerDesc("limit", "The tenant's limit on what it holds.", "resource", "per_broker")
+	fairLimitDesc  = brokerDesc("fair_limit", "The tenant's fair limit, once it holds half of that and has no lower limit.", "resource")
 	rejectionsDesc = brokerDesc("rejections_total", "Requests that exceeded a limit, also in observe mode.", "resource")
 	rejectingDesc  = brokerDesc("rejecting", "1 if a request was rejected within the last minute.", "resource")
 
@@ -148,6 +149,7 @@ func (s samples) addRate(r stored.RateStatus) {
 func (s samples) addResource(r stored.ResourceStatus) {
 	s.gauge(usageDesc, float64(r.Used))
 	s.with(strconv.FormatBool(r.PerBroker)).limit(limitDesc, float64(r.Limit))
+	s.limit(fairLimitDesc, float64(r.FairLimit))
 	s.flag(rejectingDesc, r.Rejecting)
 	s.out <- prometheus.MustNewConstMetric(rejectionsDesc, prometheus.CounterValue, float64(r.Rejections), s.labels...)
 }

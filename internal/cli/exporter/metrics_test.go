@@ -36,7 +36,7 @@ func scrapeEverything() string {
 		{Status: stored.Status{
 			Broker:       1,
 			Rates:        []stored.RateStatus{{Quota: "produce", Rate: 5, Limit: 7, Share: 8}, {Quota: "request", Rate: 1, Limit: 2}},
-			Resources:    []stored.ResourceStatus{{Resource: "storage", Used: 3, Limit: 4}},
+			Resources:    []stored.ResourceStatus{{Resource: "storage", Used: 3, Limit: 4, FairLimit: 3}},
 			Applications: []stored.ApplicationStatus{app, app},
 		}},
 		{Status: stored.Status{Broker: 2}, Err: errors.New("no response")},

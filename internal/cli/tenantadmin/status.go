@@ -164,6 +164,9 @@ func (s *Status) add(part stored.Status) {
 			sum.Used += r.Used
 			sum.Rejections += r.Rejections
 			sum.Rejecting = sum.Rejecting || r.Rejecting
+			if fairPart(r) > fairPart(*sum) {
+				sum.FairLimit, sum.FairUsed = r.FairLimit, r.FairUsed
+			}
 		})
 	}
 	for _, u := range part.Users {
@@ -172,6 +175,10 @@ func (s *Status) add(part stored.Status) {
 	for _, a := range part.Applications {
 		s.addApplication(a)
 	}
+}
+
+func fairPart(r stored.ResourceStatus) float64 {
+	return float64(r.FairUsed) / float64(max(r.FairLimit, 1))
 }
 
 func (s *Status) addUser(u stored.UserStatus) {

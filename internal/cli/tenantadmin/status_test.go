@@ -53,6 +53,18 @@ func TestStatusCombinesBrokers(t *testing.T) {
 	}
 }
 
+func TestFairLimitIsThatOfTheFullestBroker(t *testing.T) {
+	sum := newStatus()
+	for _, r := range []stored.ResourceStatus{
+		{Used: 1}, {Used: 60, FairUsed: 60, FairLimit: 100}, {Used: 9, FairUsed: 9, FairLimit: 10}, {Used: 5, FairUsed: 5, FairLimit: 8},
+	} {
+		sum.add(stored.Status{Resources: []stored.ResourceStatus{r}})
+	}
+	if got, want := sum.Resources[0], (stored.ResourceStatus{Used: 75, FairUsed: 9, FairLimit: 10}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestLongestWaitStandsForAllBrokers(t *testing.T) {
 	want := turns.Waiting{For: "uploads", Share: 0.6}
 	sum := newStatus()

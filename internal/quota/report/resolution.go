@@ -1,6 +1,7 @@
 package report
 
 import (
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 )
 
@@ -62,6 +63,19 @@ type Resolution struct {
 	Hidden   []Hidden `json:"hidden"`
 
 	ClientIDPrefix string `json:"client_id_prefix,omitempty"` // if Level is for a prefix
+}
+
+// UserOverride returns the value that the Kafka API has set for the user alone, if any.
+func (r Resolution) UserOverride() (limit float64, found bool) {
+	if r.Limit != nil && r.Level == kafka.EntityUser && r.Source == SourceOverride {
+		return *r.Limit, true
+	}
+	for _, h := range r.Hidden {
+		if h.Level == kafka.EntityUser && h.Source == SourceOverride {
+			return h.Limit, true
+		}
+	}
+	return 0, false
 }
 
 // Hidden is a value that does not apply because another takes precedence.

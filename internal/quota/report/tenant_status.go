@@ -81,6 +81,10 @@ func (r TenantReports) resources() (all []stored.ResourceStatus) {
 			Rejections: r.Held.Counters.Rejections[resource], Rejecting: r.Held.RejectedBy[resource] != "",
 		}
 		s.PerBroker = r.Clustered && resource == tenant.Connections && s.Limit > 0
+		if fair := r.Held.NearFairLimit(resource); fair > 0 {
+			s.FairLimit = resource.RoundDown(fair)
+			s.FairUsed = s.Used
+		}
 		usesAllowance := resource == tenant.Connections && r.Held.StatusConnections > 0
 		if s.Used > 0 || usesAllowance || s.Limit > 0 || s.Rejections > 0 || s.Rejecting {
 			all = append(all, s)
