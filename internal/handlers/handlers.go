@@ -136,6 +136,7 @@ type Handlers struct {
 	failureLog     limit.LogLimiter
 	denialLog      limit.LogLimiter
 	unsupportedLog limit.LogLimiter
+	beforeLoginLog limit.LogLimiter
 	rejectionLog   limit.LogLimiter
 	subjectLog     limit.LogLimiter
 	responseSlots  *semaphore.Weighted // limits concurrent work on large responses

@@ -12,6 +12,8 @@ type metrics struct {
 	errors      *prometheus.CounterVec // api, error
 	unsupported *prometheus.CounterVec // api
 	logins      *prometheus.CounterVec // listener, mechanism, result
+
+	closedBeforeLogin *prometheus.CounterVec // listener, cause
 }
 
 // newMetrics registers the metrics and creates the series of every API and
@@ -29,6 +31,8 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 		logins: f.CounterVec("kaasd_authentications_total",
 			"Authentication attempts by SASL or, with mechanism=\"TLS\", by a trusted client certificate. Unknown users and wrong passwords both count as failures.",
 			"listener", "mechanism", "result"),
+		closedBeforeLogin: f.CounterVec("kaasd_connections_closed_before_login_total",
+			"Connections to a SASL listener that the broker closed before it checked any credentials, by cause.", "listener", "cause"),
 	}
 	m.unsupported.WithLabelValues(unknownAPI)
 	for _, r := range all.inOrder {
@@ -39,6 +43,9 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 	for _, listener := range o.SASLListeners {
 		for _, mechanism := range o.mechanisms(listener) {
 			m.initLoginSeries(listener, mechanism)
+		}
+		for _, cause := range closeCauses {
+			m.closedBeforeLogin.WithLabelValues(listener, string(cause))
 		}
 	}
 	for _, listener := range o.CertificateListeners {

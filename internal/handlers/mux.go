@@ -63,7 +63,15 @@ func (s *session) checkFrameSize(size int, key kafka.APIKey, ok bool) error {
 }
 
 // Serve handles one frame.
-func (s *session) Serve(ctx context.Context, r *server.Request) (result server.Response, err error) {
+func (s *session) Serve(ctx context.Context, r *server.Request) (server.Response, error) {
+	result, err := s.serve(ctx, r)
+	if err != nil && !s.Established() {
+		s.reportFailedRequest(r.Frame, err)
+	}
+	return result, err
+}
+
+func (s *session) serve(ctx context.Context, r *server.Request) (result server.Response, err error) {
 	if s.sasl.raw() {
 		defer func() { s.deferTime(time.Since(r.Received) + r.Read) }()
 		result = s.rawToken(r.Frame)

@@ -41,6 +41,9 @@ type saslExchange struct {
 // raw reports whether the next frame is a token without a request header.
 func (x *saslExchange) raw() bool { return x.state == saslRaw }
 
+// hasBegun reports whether a SaslHandshake has been accepted.
+func (x *saslExchange) hasBegun() bool { return x.state > saslVersionsSent }
+
 // allowsAPIVersions reports whether ApiVersions is valid in the current state.
 func (x *saslExchange) allowsAPIVersions(established bool) bool {
 	return established && x.state != saslTokens || x.state == saslStart
@@ -59,9 +62,11 @@ func (s *session) checkSASLState(c *call) (codec.Message, error) {
 		return nil, nil
 	case key == kafka.KeyApiVersions && s.sasl.state == saslTokens:
 		c.reply.Close = true
+		s.reportClose(closedInvalid, c.header.ClientID, errMidLogin)
 		return &message.ApiVersionsResponse{ErrorCode: c.code(errMidLogin)}, nil
 	case key == kafka.KeySASLHandshake && s.sasl.state == saslTokens:
 		c.reply.Close = true
+		s.reportClose(closedInvalid, c.header.ClientID, errMidLogin)
 		return &message.SaslHandshakeResponse{ErrorCode: c.code(errMidLogin), Mechanisms: s.h.mechanisms(s.conn.Listener.Name)}, nil
 	}
 	if s.sasl.state == saslDone {

@@ -20,6 +20,7 @@ func (h *Handlers) saslHandshake(c *call, req *message.SaslHandshakeRequest) (*m
 	if err := begin(req.Mechanism); err != nil {
 		resp.ErrorCode = c.code(err)
 		c.reply.Close = true
+		c.reportClose(closedMechanism, c.header.ClientID, err)
 		return resp, nil
 	}
 	c.sasl.state = saslTokens

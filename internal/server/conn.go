@@ -135,9 +135,14 @@ func (c *conn) serveAll() (err error) {
 	for {
 		err := c.serveNext(session)
 		c.oneWay = false
-		if err != nil && !c.startFinishing(session, err) {
-			return err
+		if err == nil || c.startFinishing(session, err) {
+			continue
 		}
+		timedOut := errors.Is(err, errLoginTimeout) || errors.Is(err, errIdle)
+		if timedOut && !session.Established() {
+			session.LoginTimedOut()
+		}
+		return err
 	}
 }
 

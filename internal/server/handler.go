@@ -61,6 +61,9 @@ type Session interface {
 	// Options.LoginTimeout applies.
 	Established() bool
 
+	// LoginTimedOut is called before the server closes a connection that is not established in time.
+	LoginTimedOut()
+
 	// Name identifies the user for fair sharing of request memory. If it is empty, the
 	// client's address is used.
 	Name() string

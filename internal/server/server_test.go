@@ -104,6 +104,7 @@ func (s *session) Name() string {
 func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
 
 func (s *session) BeginWait(turns.Cause) func() { return func() {} }
+func (s *session) LoginTimedOut()               {}
 func (s *session) End()                         { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.
