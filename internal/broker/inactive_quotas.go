@@ -2,7 +2,6 @@ package broker
 
 import (
 	"maps"
-	"slices"
 
 	"go.uber.org/zap"
 
@@ -55,18 +54,19 @@ func (b *Broker) warnAboutOverrides(old, next *credstore.Snapshot) {
 }
 
 // fileQuotaKeys maps Resolution.Quota to the keys that a credentials file can set.
-var fileQuotaKeys = map[string]string{"produce": kafka.ProducerByteRate, "fetch": kafka.ConsumerByteRate, "request": kafka.RequestPercentage}
+var fileQuotaKeys = map[string]string{
+	"produce": kafka.ProducerByteRate, "fetch": kafka.ConsumerByteRate,
+	"request": kafka.RequestPercentage, "mutation": kafka.ControllerMutationRate,
+}
 
 // hiddenChanges returns the changed keys for which an override yields another limit.
 func hiddenChanges(resolutions []report.Resolution, before, after model.Limits) (keys []string) {
 	for _, r := range resolutions {
 		key := fileQuotaKeys[r.Quota]
-		contradicts := func(h report.Hidden) bool {
-			return h.Level == kafka.EntityUser && h.Source == "override" && h.Limit != after[key]
-		}
 		hidden := after[key] > 0 // in the user model, an override without the key lifts the limit
 		if r.Limit != nil {
-			hidden = contradicts(report.Hidden{Limit: *r.Limit, Level: r.Level, Source: r.Source}) || slices.ContainsFunc(r.Hidden, contradicts)
+			override, found := r.UserOverride()
+			hidden = found && override != after[key]
 		}
 		if hidden && before[key] != after[key] {
 			keys = append(keys, key)

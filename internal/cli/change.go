@@ -43,6 +43,9 @@ func (a *app) approve(f changeFlags, action string, changes [][]string, notes ..
 	return !f.dryRun, nil
 }
 
+// errUnchanged tells forEach that an item needs no change.
+var errUnchanged = errors.New("unchanged")
+
 // forEach changes each topic or group and prints those that succeed. It continues after a
 // rejection, but not after losing the broker.
 func (a *app) forEach(kind string, names []string, verb string, change func(name string) error) error {
@@ -50,6 +53,9 @@ func (a *app) forEach(kind string, names []string, verb string, change func(name
 	var errs []error
 	for _, name := range names {
 		err := change(name)
+		if errors.Is(err, errUnchanged) {
+			continue
+		}
 		errs = append(errs, err)
 		if err == nil {
 			changed = append(changed, name)

@@ -88,10 +88,14 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 
 func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 	cfg, err := a.loadConfig(c)
-	if err == nil && !cfg.Cluster.Enabled() {
+	if err != nil {
+		return nil, err
+	}
+	a.noteUnreadConfig(cfg, namedConfig(c))
+	if !cfg.Cluster.Enabled() {
 		return nil, exit.Usagef("cluster.etcd.endpoints is required (%s)", seeHelp(c))
 	}
-	return cfg, err
+	return cfg, nil
 }
 
 func (a *app) connectStores(ctx context.Context, cfg *config.Config) (o provision.Options, err error) {

@@ -86,6 +86,9 @@ func (d *daemon) run(ctx context.Context) error {
 	d.cfg.ApplyMemoryLimit(d.app.variables())
 	operations := d.debugOperations()
 	d.logIgnored()
+	if warning := d.app.unreadConfig(d.cfg, namedConfig(d.command)); warning != "" {
+		d.log.Warn(warning)
+	}
 	d.cfg.Level = &d.level
 	b, err := broker.New(d.cfg.Broker, d.log)
 	if err != nil {

@@ -29,6 +29,9 @@ func (l *localBroker) addFlags(c *cobra.Command) {
 
 func (l *localBroker) load(a *app) (*config.Config, error) {
 	cfg, err := config.Load(config.Sources{File: l.file, Env: a.variables()})
+	if err == nil && l.dataDir == "" {
+		a.noteUnreadConfig(cfg, l.file)
+	}
 	return cfg, configError(err)
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -37,7 +38,7 @@ func TestAdminAddsARestrictedLogin(t *testing.T) {
 	b.must("tenant set shop --self-service --restricted shop.ro-*")
 	shop.want(add, "has only what ACLs give it")
 	shop.must("user add shop.ro-1 --restricted --generate")
-	shop.want("tenant describe", `restricted +shop\.ro-\*,shop\.reader\n`, `shop\.reader +restricted`, "self_service +true")
+	shop.want("tenant describe", `restricted +shop\.ro-\*,shop\.reader,shop\.ro-1\n`, `shop\.reader +restricted`, "self_service +true")
 
 	reader.wantError("topic consume orders", exit.Rejected)
 	shop.wantWithout("acl add --user shop.reader --operation read --topic orders", "note")
@@ -91,4 +92,53 @@ func TestExportAppliesElsewhereAfterRestrictedUsersChange(t *testing.T) {
 		other.want("tenant describe shop", `restricted +shop\.ro-\*\n`)
 		other.wantWithout("tenant describe ads", "restricted")
 	}
+}
+
+func TestRestrictedLoginOutlastsThePatternThatCoversIt(t *testing.T) {
+	t.Parallel()
+	const entry = "name: shop, namespace: true, self_service: true, "
+	b := startDeclaring(t, entry+"restricted: [shop.ext.*]")
+	shop, partner := b.addUser("shop"), b.as("partner")
+	shop.must("topic create cards")
+	shop.wantWithout("user add shop.ext.partner --restricted --generate --client-properties DIR/partner.properties", "only a pattern")
+	shop.want("tenant describe", `restricted +shop\.ext\.\*,shop\.ext\.partner\n`)
+
+	b.declare(entry + "restricted: [shop.ext.bi]")
+	awaitText(t, func() string { return shop.must("tenant describe") }, `restricted +shop\.ext\.bi,shop\.ext\.partner$`)
+	partner.wantError("topic delete cards --yes", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED")
+
+	b.declare(entry + "restricted: [], produce: 2MiB")
+	b.awaitList(`2MiB`)
+	b.want("tenant describe shop", `restricted +shop\.ext\.partner\n`, `does not free shop\.ext\.partner \(kaasd tenant apply`)
+	partner.wantError("topic delete cards --yes", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED")
+
+	b.must("tenant apply DIR/tenants.yaml --only shop")
+	partner.must("topic delete cards --yes")
+}
+
+func TestLoginUnderAPatternIsAddedEvenIfItsNameCannotBeStored(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	shop := b.createTenant("shop", "--restricted shop.ext.*,shop.listed")
+	const note = "only a pattern restricts shop.ext.*was not stored: .*"
+	shop.want("user add shop.ext.a --restricted --generate", note+"self_service")
+	shop.wantWithout("user add shop.listed --restricted --generate", "only a pattern")
+	b.want("user add shop.ext.a,b --restricted --generate", note+"cannot hold")
+
+	full := "shop.ext.*"
+	for i := range 499 {
+		full += fmt.Sprint(",shop.", i)
+	}
+	b.must("tenant set shop --restricted " + full)
+	b.want("user add shop.ext.b --restricted --generate", note+"500")
+	b.wantError("user add shop.other --restricted --generate", exit.Rejected, "500")
+	b.wantWithout("user list", "shop.other")
+}
+
+func TestExistingTopicIsAcceptedAtThePartitionLimit(t *testing.T) {
+	t.Parallel()
+	shop := startShared(t).createTenant("shop", "--namespace --max-partitions 1")
+	shop.want("topic create orders --if-not-exists", "created topic orders")
+	shop.want("topic create orders --if-not-exists", "topic orders exists")
+	shop.wantError("topic create more --if-not-exists", exit.Rejected, "max_partitions")
 }

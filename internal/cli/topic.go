@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
@@ -23,6 +24,7 @@ type topicCommand struct {
 	partitions int32
 	replicas   int16
 	configs    []string
+	mayExist   bool
 	change     changeFlags
 }
 
@@ -36,6 +38,7 @@ func newTopic(a *app) *cobra.Command {
 	create.Flags().Int32Var(&t.partitions, "partitions", -1, "number of partitions; -1 uses the broker's default")
 	create.Flags().Int16Var(&t.replicas, "replication-factor", -1, "number of replicas; -1 uses the broker's default")
 	create.Flags().StringArrayVar(&t.configs, "config", nil, configUsage)
+	create.Flags().BoolVar(&t.mayExist, "if-not-exists", false, "succeed if a topic exists, and leave it unchanged")
 	remove := &cobra.Command{
 		Use: "delete NAME...", Short: "delete topics, their records and the groups' offsets in them", Args: atLeastOne("NAME"), RunE: t.delete,
 		Example: "  kaasd topic delete orders --yes",
@@ -115,7 +118,12 @@ func (t *topicCommand) create(c *cobra.Command, names []string) error {
 	}
 	defer cluster.Close()
 	return t.forEach("topic", names, "created", func(name string) error {
-		return cluster.CreateTopic(c.Context(), client.Topic{Name: name, Partitions: t.partitions, Replicas: t.replicas}, configs)
+		err := cluster.CreateTopic(c.Context(), client.Topic{Name: name, Partitions: t.partitions, Replicas: t.replicas}, configs)
+		if t.mayExist && errors.Is(err, kerr.TopicAlreadyExists) {
+			t.note("topic %s exists, and keeps its partitions and configs", name)
+			return errUnchanged
+		}
+		return err
 	})
 }
 

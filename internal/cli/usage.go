@@ -44,20 +44,44 @@ func rejectUnknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+	if hint := hints[c.Name()+" "+args[0]]; hint != "" {
+		return exit.Usagef("unknown command %q (did you mean %s?)", args[0], hint)
+	}
+	word := synonymOf(args[0], commandNames(c))
 	var names []string
 	for _, child := range c.Commands() {
 		if slices.Contains(child.SuggestFor, args[0]) {
 			return exit.Usagef("unknown command %q (%s)", args[0], seeHelp(child))
 		}
+		isRiskyGuess := slices.Contains(destructive, child.Name()) && !textfile.IsTypo(word, child.Name())
+		if child.IsAvailableCommand() && !isRiskyGuess {
+			names = append(names, child.Name())
+		}
+	}
+	return exit.Usagef("unknown command %q%s", args[0], textfile.DidYouMean(word, names, seeHelp(c)))
+}
+
+func commandNames(c *cobra.Command) (names []string) {
+	for _, child := range c.Commands() {
 		if child.IsAvailableCommand() {
 			names = append(names, child.Name())
 		}
 	}
-	return exit.Usagef("unknown command %q%s", args[0], suggest(c, args[0], names))
+	return names
 }
+
+// hints has what to run instead of a command of other tools, by its parent and its name.
+var hints = map[string]string{
+	"topic tail": "consume --from -10", "topic head": "consume", "topic cat": "consume", "topic read": "consume",
+	"topic write": "produce", "topic send": "produce",
+}
+
+// destructive lists the commands that are suggested only for a synonym or a single typo.
+var destructive = []string{"trim", "delete", "remove", "reset", "unset"}
 
 // synonyms lists commands and flags that other tools use for the same purpose.
 var synonyms = [][]string{
+	{"list", "ls"},
 	{"describe", "list", "show", "ls", "get"},
 	{"unset", "remove", "delete", "rm", "del"},
 	{"add", "create", "set"},
@@ -67,17 +91,15 @@ var synonyms = [][]string{
 	{"--bootstrap-server", "--http", "--brokers", "--broker-list", "--url"},
 }
 
-// suggest returns a hint with the known name that is a synonym of word, or else
-// similar to it.
-func suggest(c *cobra.Command, word string, known []string) string {
+// synonymOf returns the known name that means the same as word, or else word.
+func synonymOf(word string, known []string) string {
 	for _, names := range synonyms {
 		i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(known, name) })
 		if i >= 0 && slices.Contains(names, word) {
-			word = names[i]
-			break
+			return names[i]
 		}
 	}
-	return textfile.DidYouMean(word, known, seeHelp(c))
+	return word
 }
 
 func seeHelp(c *cobra.Command) string { return "see " + c.CommandPath() + " --help" }
@@ -147,7 +169,7 @@ func unknownFlag(c *cobra.Command, e *pflag.NotExistError) error {
 			names = append(names, "--"+f.Name)
 		}
 	})
-	return exit.Usagef("unknown flag %s%s", flag, suggest(c, flag, names))
+	return exit.Usagef("unknown flag %s%s", flag, textfile.DidYouMean(synonymOf(flag, names), names, seeHelp(c)))
 }
 
 // explainInvalidValue replaces the errors of strconv, which name Go functions.

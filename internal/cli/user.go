@@ -183,12 +183,22 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 	if err := u.printUser(result, summary, generated); err != nil {
 		return err
 	}
-	return u.await(c.Context(), func(ctx context.Context) error {
+	err = u.await(c.Context(), func(ctx context.Context) error {
 		if len(others) > 0 && change.Scram != nil {
 			return errors.New("the broker may use the user's other credential instead")
 		}
 		return u.awaitReload(ctx, endpoint, path)
 	})
+	if err != nil || len(change.Quotas) == 0 {
+		return err
+	}
+	if endpoint == nil {
+		endpoint, _ = u.brokerOfFile(&u.target, path) // the file need not have a broker
+	}
+	if endpoint != nil {
+		u.noteOverride(c.Context(), endpoint, name, change.Quotas)
+	}
+	return nil
 }
 
 // printUser prints result as JSON, or else the summary and a generated password.

@@ -2,10 +2,19 @@ package cli
 
 import (
 	"cmp"
+	"context"
+	"net/url"
+	"slices"
 	"strings"
 
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/textfile"
+	"kaasd/internal/quota/report"
 )
 
 // This file holds what the user commands say about the side effects of a change.
@@ -61,5 +70,43 @@ func (a *app) noteRemovedEntry(old *credstore.User) {
 	}
 	if len(parts) > 0 {
 		a.note("note: removed with the user's entry: %s", strings.Join(parts, ", "))
+	}
+}
+
+// noteOverride names the changed quotas that the user's override hides, if the broker responds. The
+// broker need not have loaded the change yet.
+func (a *app) noteOverride(ctx context.Context, h *client.HTTP, user string, changed map[string]float64) {
+	ctx, cancel := context.WithTimeout(ctx, brokerUsersTimeout)
+	defer cancel()
+	var resolution admin.Resolution
+	if _, err := h.GetJSON(ctx, resolvePath+"?user="+url.QueryEscape(user), &resolution); err != nil {
+		return
+	}
+	isOverridden := func(r report.Resolution) bool {
+		_, found := r.UserOverride()
+		return found
+	}
+	if !slices.ContainsFunc(resolution.Quotas, isOverridden) {
+		return
+	}
+	var status admin.Status
+	_, err := h.GetJSON(ctx, "/v1/status", &status)
+	hidesAllKeys := err == nil && status.QuotaModel != config.KafkaModel
+	var applied []string
+	for _, r := range resolution.Quotas {
+		key, _ := clientquota.Lookup(r.Quota)
+		wanted, isChanged := changed[key.Name]
+		override, found := r.UserOverride()
+		switch {
+		case !isChanged || override == wanted:
+		case found:
+			applied = append(applied, key.Short+" "+key.Format(override))
+		case hidesAllKeys:
+			applied = append(applied, "no "+key.Short+" quota")
+		}
+	}
+	if len(applied) > 0 {
+		a.note("note: an override hides this change, so %s still has %s; to remove it, run: kaasd quota unset --user %s --all",
+			user, strings.Join(applied, " and "), textfile.ShellQuote(user))
 	}
 }

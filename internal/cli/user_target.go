@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"os"
 	"slices"
@@ -88,13 +89,18 @@ var otherSources = []struct{ name, where, remedy string }{
 // brokerUsersTimeout is short, because the file's broker need not be running.
 const brokerUsersTimeout = 3 * time.Second
 
+// brokerOfFile returns the endpoint of the broker that reads a credentials file.
+func (a *app) brokerOfFile(t *userTarget, path string) (*client.HTTP, error) {
+	if t.http.URL == "" && !a.isLocalCredentialsFile(path) {
+		return nil, errors.New("to check, pass the broker's URL with --http")
+	}
+	return a.httpClient(t.http)
+}
+
 // brokerUsers asks the broker of a credentials file for one user, or for all if name is
 // empty. If no broker tells, the result is a hint.
 func (a *app) brokerUsers(ctx context.Context, t *userTarget, path, name string) (users []admin.User, unchecked string) {
-	if t.http.URL == "" && !a.isLocalCredentialsFile(path) {
-		return nil, "to check, pass the broker's URL with --http"
-	}
-	h, err := a.httpClient(t.http)
+	h, err := a.brokerOfFile(t, path)
 	if err != nil {
 		return nil, err.Error()
 	}

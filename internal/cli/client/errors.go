@@ -74,6 +74,8 @@ const disconnectReason = "closed the connection and probably requires authentica
 	"(use --command-config, --sasl-user with --sasl-password-file, or --tls-ca), " +
 	"or a limit on connections is reached (max.connections, max.connections.per.ip, an IP quota or a tenant's max_connections)"
 
+const takesNoLogin = "this listener takes no login; check the address, and that the broker was started with its configuration file"
+
 func isDisconnect(err error) bool {
 	_, ok := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	return ok || strings.Contains(err.Error(), "EOF")

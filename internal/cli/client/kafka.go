@@ -129,8 +129,8 @@ func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error
 
 // waitReachable retries until the timeout, because the broker may be starting.
 // It does not retry SASL and TLS failures.
-func (c *Cluster) waitReachable(ctx context.Context, progress *connectProgress) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (c *Cluster) waitReachable(parent context.Context, progress *connectProgress) error {
+	ctx, cancel := context.WithTimeout(parent, timeout)
 	defer cancel()
 	var last error
 	for disconnects := 0; ; {
@@ -139,7 +139,10 @@ func (c *Cluster) waitReachable(ctx context.Context, progress *connectProgress) 
 			return nil
 		}
 		if _, ok := errors.AsType[*kerr.Error](err); ok {
-			return c.RequestError("the login", err)
+			return WithRemedy(c.RequestError("the login", err), takesNoLogin, kerr.IllegalSaslState)
+		}
+		if isHTTPResponse(err) {
+			return errSpeaksHTTP(c.Address)
 		}
 		if reason := explainTLSError(err); reason != "" {
 			return exit.Errorf(exit.Unreachable, "cannot reach %s: %s", c.Address, reason)
@@ -154,9 +157,16 @@ func (c *Cluster) waitReachable(ctx context.Context, progress *connectProgress) 
 			last = err
 		}
 		if !ctxtime.Sleep(ctx, 200*time.Millisecond) {
-			return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, c.explainTimeout(progress, last))
+			break
 		}
 	}
+	// An HTTP server waits for the end of a line, which a Kafka request may not have.
+	if progress.accepted.Load() && !progress.ready.Load() {
+		if address := c.findHTTP(parent); address != "" {
+			return errSpeaksHTTP(address)
+		}
+	}
+	return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, c.explainTimeout(progress, last))
 }
 
 func (c *Cluster) admin() *kadm.Client { return kadm.NewClient(c.Client) }

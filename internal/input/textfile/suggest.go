@@ -30,6 +30,9 @@ func DidYouMean(word string, known []string, fallback string) string {
 	return ""
 }
 
+// IsTypo reports whether word differs from known by at most one edit.
+func IsTypo(word, known string) bool { return len(word) <= len(known)+1 && distance(word, known) <= 1 }
+
 // distance returns the optimal string alignment distance: the number of byte
 // insertions, deletions, substitutions and transpositions that turn a into b.
 func distance(a, b string) int {
