@@ -24,7 +24,7 @@ func (f *clientFileFlags) add(c *cobra.Command) {
 		"new client file for the login, or - for stdout (default NAME.properties, .conf or .env)")
 	c.Flags().StringVar(&f.format, "client-format", "", "format of the client file: java, librdkafka or env (default java)")
 	c.Flags().StringVar(&f.address, "client-address", "",
-		"host:port for the client file, optionally after SASL_SSL:// or SASL_PLAINTEXT://")
+		"comma-separated host:port for the client file, optionally after SASL_SSL:// or SASL_PLAINTEXT://")
 	c.Flags().StringVar(&f.caFile, "client-ca", "", "file of CA certificates for the client file; turns its TLS on")
 	completeFlag(c, "client-format", handover.Java, handover.Librdkafka, handover.Env)
 }

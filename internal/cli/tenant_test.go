@@ -44,7 +44,7 @@ func (b sharedBroker) connect(options ...kgo.Opt) *client.Cluster {
 func (b sharedBroker) addUser(name string) sharedBroker {
 	b.t.Helper()
 	c := b.connect()
-	login := c.LoginFile(name, "password of "+name)
+	login := c.LoginFile(b.t.Context(), name, "password of "+name)
 	_, err := c.SetScram(b.t.Context(), name, login.Mechanism, login.Password)
 	b.check(err)
 	b.check(os.WriteFile(b.as(name).login, []byte(login.Text()), 0o600))

@@ -69,7 +69,7 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	if u.add || c.Flag("mechanism").Changed {
 		mechanisms = []kafka.ScramMechanism{selected}
 	}
-	if err := u.beginClientFileFor(cluster, name, password, mechanisms); err != nil {
+	if err := u.beginClientFileFor(c.Context(), cluster, name, password, mechanisms); err != nil {
 		return err
 	}
 	// The key goes first, so that the login never has full access.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -49,11 +50,16 @@ func (u *userEdit) beginClientFile(login clientfile.Login, mechanism kafka.Scram
 
 // beginClientFileFor copies the connection of c. It prefers the mechanism that c has used, which the
 // listener is known to offer.
-func (u *userEdit) beginClientFileFor(c *client.Cluster, name, password string, mechanisms []kafka.ScramMechanism) error {
-	if u.file != nil && u.file.Address == "" && !c.UsesSASL() {
+func (u *userEdit) beginClientFileFor(
+	ctx context.Context, c *client.Cluster, name, password string, mechanisms []kafka.ScramMechanism,
+) error {
+	if u.file == nil {
+		return nil
+	}
+	if u.file.Address == "" && !c.UsesSASL() {
 		return exit.Usagef("%s is not a SASL listener (name one for the client file with --client-address)", c.Address)
 	}
-	login := c.LoginFile(name, password)
+	login := c.LoginFile(ctx, name, password)
 	if slices.Contains(mechanisms, login.Mechanism) {
 		return u.beginClientFile(login, login.Mechanism)
 	}

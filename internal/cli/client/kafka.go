@@ -134,7 +134,7 @@ func (c *Cluster) waitReachable(parent context.Context, progress *connectProgres
 	defer cancel()
 	var last error
 	for disconnects := 0; ; {
-		err := c.Ping(ctx)
+		err := c.ping(ctx)
 		if err == nil {
 			return nil
 		}

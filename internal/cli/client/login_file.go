@@ -25,9 +25,13 @@ func (c *Cluster) User() string {
 func (c *Cluster) UsesSASL() bool { return len(c.settings.login.mechanisms) > 0 }
 
 // LoginFile returns a file with which another user connects the way c did. It contains
-// none of the secrets of c.
-func (c *Cluster) LoginFile(user, password string) clientfile.Login {
-	return c.settings.loginFile(user, password)
+// none of the secrets of c. If c has used a broker's own address, the file also has other brokers.
+func (c *Cluster) LoginFile(ctx context.Context, user, password string) clientfile.Login {
+	f := c.settings.loginFile(user, password)
+	if brokers, err := c.BrokerAddresses(ctx); err == nil { // otherwise the file still has an address that works
+		f.Bootstrap = withOtherBrokers(f.Bootstrap, brokers)
+	}
+	return f
 }
 
 func (s settings) loginFile(user, password string) clientfile.Login {

@@ -50,7 +50,7 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, file *hand
 	if err != nil {
 		return r, err
 	}
-	login := c.LoginFile(PasswordAdmin(t), credstore.NewPassword())
+	login := c.LoginFile(ctx, PasswordAdmin(t), credstore.NewPassword())
 	if needed {
 		r.ClientProperties = file.Path
 		err = file.Check(login)
