@@ -279,3 +279,22 @@ func TestUpgradeLeavesAnAppliedTenantFileAlone(t *testing.T) {
 		}
 	})
 }
+
+func TestEntryThatAnEmptyListHeldUpAppliesAtTheUpgrade(t *testing.T) {
+	soak.Only(t)
+	t.Parallel()
+	onNodeAndCluster(t, harness.Release(t, harness.Releases["0.6.0"]), func(s *declaredTeams) {
+		s.kaasd("shop", "tenant set shop --protected orders,cards")
+		s.declare("shop", "self_service: true, protected: [], produce: 3MiB")
+		s.awaitPending("shop", "would free")
+		s.binary = harness.Binary(s.t)
+		for _, b := range s.brokers {
+			harness.Must(s.t, b.Stop())
+			b.Binary = s.binary
+			harness.Must(s.t, b.Start())
+		}
+		s.await("admin", "tenant describe shop", `(?s)protected +cards\n.*produce +3MiB`)
+		s.awaitMetric("kaasd_tenants_file_pending", 0)
+		s.await("shop", "topic delete shop.cards --yes", "is protected")
+	})
+}
