@@ -99,10 +99,15 @@ func (c *Config) clusterWarnings() []string {
 		return nil
 	}
 	var all []string
-	if slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext) {
+	fast := c.Cluster.Fast.Rate > 0
+	plainEtcd := slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext)
+	if plainEtcd {
 		all = append(all, etcdEndpointsKey+": metadata, including SCRAM keys, is sent unencrypted (use https)")
 	}
-	if c.Cluster.Etcd.User != "" && slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext) {
+	if plainEtcd && fast {
+		all = append(all, etcdEndpointsKey+": the records of fast commits are sent unencrypted (use https)")
+	}
+	if c.Cluster.Etcd.User != "" && plainEtcd {
 		all = append(all, etcdEndpointsKey+": the password of cluster.etcd.user is sent unencrypted (use https)")
 	}
 	if isRemotePlaintext(c.Cluster.S3.Endpoint) {
@@ -111,7 +116,10 @@ func (c *Config) clusterWarnings() []string {
 	if peer := cmp.Or(c.Cluster.Advertise, c.Cluster.Listen); !isExposed(peer) && slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemote) {
 		all = append(all, fmt.Sprintf("brokers on other machines cannot reach this broker at %s (set cluster.listen and cluster.advertise)", peer))
 	}
-	if c.Storage.Flush == storage.FlushOS {
+	switch {
+	case fast && c.Storage.Flush != storage.FlushInterval:
+		all = append(all, "log.flush has no effect in cluster mode (to exempt a topic from fast commits, set its flush.messages to 1)")
+	case c.Storage.Flush == storage.FlushOS:
 		all = append(all, "log.flush has no effect in cluster mode: every acknowledgement waits for the object store")
 	}
 	return all
