@@ -78,7 +78,7 @@ var labelValues = regexp.MustCompile(`^label_values\((.*), (\w+)\)$`)
 func checkTenantFilter(t *testing.T, p *prometheus, expr string) {
 	t.Helper()
 	p.await(t, strings.ReplaceAll(expr, "$tenant", "batch"), 0, math.MaxFloat64)
-	others, err := p.query(strings.ReplaceAll(expr, "$tenant", "absent"))
+	others, err := p.Query(strings.ReplaceAll(expr, "$tenant", "absent"))
 	if err != nil || len(others) > 0 {
 		t.Errorf("%s: got %v, %v for an absent tenant, want nothing", expr, others, err)
 	}

@@ -3,10 +3,7 @@
 package monitoring
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"testing"
 
@@ -16,37 +13,11 @@ import (
 )
 
 // prometheus is a Prometheus server that scrapes one broker every second.
-type prometheus struct {
-	*harness.Process
-	address string
-}
+type prometheus struct{ *harness.Prometheus }
 
 func startPrometheus(t *testing.T, b *harness.Broker) *prometheus {
 	t.Helper()
-	dir, address := t.TempDir(), harness.FreeAddress()
-	config := fmt.Sprintf("scrape_configs: [{job_name: kaasd, scrape_interval: 1s, static_configs: [{targets: [%q]}]}]", b.HTTP)
-	cmd := harness.Command("prometheus", "--config.file", writeFile(t, dir, "prometheus.yaml", config),
-		"--storage.tsdb.path", dir, "--web.listen-address", address, "--log.level", "warn")
-	return &prometheus{start(t, cmd), address}
-}
-
-func (p *prometheus) query(expr string) (model.Vector, error) {
-	resp, err := http.PostForm("http://"+p.address+"/api/v1/query", url.Values{"query": {expr}})
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	var body struct {
-		Error string
-		Data  struct{ Result model.Vector }
-	}
-	if err := json.NewDecoder(resp.Body).Decode(&body); err != nil {
-		return nil, err
-	}
-	if body.Error != "" {
-		return nil, fmt.Errorf("%s: %s", resp.Status, body.Error)
-	}
-	return body.Data.Result, nil
+	return &prometheus{harness.RunPrometheus(t, b.HTTP)}
 }
 
 // await waits until expr has a sample between low and high.
@@ -60,7 +31,7 @@ func (p *prometheus) awaitSample(t *testing.T, expr, want string, matches func(*
 	var result model.Vector
 	var queryErr error
 	err := p.WaitUntil(func() bool {
-		result, queryErr = p.query(expr)
+		result, queryErr = p.Query(expr)
 		return slices.ContainsFunc(result, matches)
 	})
 	if err != nil {
