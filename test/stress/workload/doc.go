@@ -8,5 +8,7 @@
 //   - a consumer that ran throughout skipped nothing;
 //   - no transaction is left open.
 //
+// VerifyAfterCrash instead allows what fast commits may lose together with etcd.
+//
 // It uses only the Kafka protocol.
 package workload

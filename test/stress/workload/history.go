@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -34,6 +35,8 @@ type write struct {
 	tombstone bool
 	txn       *transaction // nil outside transactions
 	offset    int64        // none until acknowledged
+	sent      time.Time    // the broker appended it after this
+	acked     time.Time    // and before this
 }
 
 func (w *write) String() string {

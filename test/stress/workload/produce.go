@@ -21,7 +21,7 @@ func (w *Workload) newWrite(producer string, p partition, txn *transaction) *wri
 	n := w.written[p]
 	w.written[p]++
 	next := &write{
-		id: len(w.writes), producer: producer, partition: p, txn: txn, offset: none,
+		id: len(w.writes), producer: producer, partition: p, txn: txn, offset: none, sent: time.Now(),
 		key:       fmt.Sprintf("%v/%d", p, n/updatesPerKey),
 		tombstone: (n+1)%(2*updatesPerKey) == 0, // the last update of every second key
 	}
@@ -35,6 +35,7 @@ func (w *Workload) send(ctx context.Context, client *kgo.Client, next *write, do
 		if err == nil {
 			w.mu.Lock()
 			next.offset = r.Offset
+			next.acked = time.Now()
 			w.mu.Unlock()
 		}
 		done(r, err)
