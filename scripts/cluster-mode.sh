@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # the variables come from lib.sh, which sources this file
 # With CLUSTER=N, the broker of a suite is the first of N brokers on etcd and MinIO.
-# Without it, these functions do nothing.
-cluster_flags=() store_flags=() peer_pids=() peer_http='' stores_pid=''
+# Without it, these functions do nothing. FAST_COMMITS=1 turns fast commits on.
+cluster_flags=() store_flags=() peer_pids=() peer_http='' stores_pid='' copied_bytes=0
 
 single_node() { [ -z "${CLUSTER:-}" ]; }
 
@@ -33,6 +33,27 @@ select_cluster() {
   single_node && return
   [ -d "$1" ] || echo "suite-$RANDOM$RANDOM" >"$1.prefix"
   cluster_flags=("${store_flags[@]}" --cluster-prefix "$(<"$1.prefix")" --cluster-listen 127.0.0.1:0 --cluster-checkpoint-interval 5s)
+  [ -z "${FAST_COMMITS:-}" ] || cluster_flags+=(--cluster-fast-commit-rate 1MiB)
+}
+
+has_fast_commits() { ! single_node && [ -n "${FAST_COMMITS:-}" ]; }
+
+# count_copies: adds what the running brokers have committed through etcd to copied_bytes.
+count_copies() {
+  local address bytes
+  has_fast_commits && [ -n "$broker_pid" ] || return 0
+  for address in "$http" $peer_http; do
+    bytes=$(curl -s --max-time 10 "http://$address/metrics" |
+      awk '$1 == "kaasd_cluster_committed_bytes_total{path=\"etcd\"}" { printf "%.0f", $2 }')
+    copied_bytes=$((copied_bytes + ${bytes:-0}))
+  done
+}
+
+# check_copies: fails a suite that passed with fast commits only because it made no copies.
+check_copies() {
+  has_fast_commits || return 0
+  count_copies
+  has "$copied_bytes bytes were committed through etcd" "$copied_bytes" '^[1-9]'
 }
 
 # start_peers FLAGS...: starts brokers 2 to N and lists their HTTP addresses in peer_http.

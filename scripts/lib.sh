@@ -16,7 +16,7 @@ passed=0 failed=0 broker_pid='' jvm_pid='' broker_log=$work/broker.log
 
 pass() { passed=$((passed + 1)); printf 'PASS  %s\n' "$1"; }
 fail() { failed=$((failed + 1)); printf 'FAIL  %s\n' "$1"; shift; [ $# -eq 0 ] || printf '      %s\n' "$@"; }
-total() { printf '%d passed, %d failed\n' "$passed" "$failed"; [ "$failed" -eq 0 ]; }
+total() { check_copies; printf '%d passed, %d failed\n' "$passed" "$failed"; [ "$failed" -eq 0 ]; }
 # count FILE: PASS and FAIL as somebody else has printed them, and what it said besides.
 count() { while IFS= read -r line; do case $line in PASS*) pass "${line#PASS  }" ;; FAIL*) fail "${line#FAIL  }" ;; *) echo "$line" ;; esac; done <"$1"; }
 
@@ -86,6 +86,7 @@ start_broker() {
   exit 1
 }
 stop_broker() {
+  count_copies
   stop_peers
   [ -n "$broker_pid" ] || return 0
   kill "$broker_pid" 2>/dev/null

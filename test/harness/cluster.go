@@ -52,6 +52,9 @@ func RunCluster(t testing.TB, brokers int, flags ...string) *Cluster {
 // test ends, and their output is logged if it failed. "go test -artifacts" keeps all of it.
 func NewCluster(t testing.TB, etcd *Etcd, store *MinIO, flags ...string) *Cluster {
 	t.Helper()
+	if WithFastCommits(t) {
+		flags = append([]string{FastCommitFlag}, flags...)
+	}
 	c := &Cluster{Etcd: etcd, MinIO: store, Binary: Binary(t), Dir: t.TempDir(), LogDir: t.ArtifactDir(), Prefix: "kaasd", Flags: flags}
 	t.Cleanup(func() {
 		c.Close()

@@ -196,6 +196,12 @@ func RunWithUsers(t testing.TB, brokers int, users []string, flags ...string) *B
 	c := NewCluster(t, RunEtcd(t, 1), RunMinIO(t), append([]string{"--cluster-checkpoint-interval=5s"}, flags...)...)
 	c.Users = users
 	Must(t, c.Grow(brokers))
+	if WithFastCommits(t) {
+		for _, n := range c.Nodes {
+			n.AwaitFastCommits(t, "on")
+		}
+		t.Cleanup(func() { t.Logf("%.0f bytes were committed through etcd", c.Metrics(t)[CopiedBytes]) })
+	}
 	c.Nodes[0].cluster = c
 	return c.Nodes[0].Broker
 }

@@ -30,6 +30,7 @@ var failoverFaults = []fault{
 	{name: "broker cut off from etcd", inject: cutOffFromEtcd},
 	{name: "etcd responses delayed", inject: delayEtcdResponses, soakOnly: true},
 	{name: "commit after the fence", inject: commitAfterFence},
+	{name: "commit overtaken by the fence", inject: lateCommit, soakOnly: true},
 	{name: "broker cannot upload", inject: failUploads, soakOnly: true},
 	{name: "second kill during takeover", inject: killDuringTakeover, soakOnly: true},
 	{name: "kill during a checkpoint", inject: killDuringCheckpoint, soakOnly: true},

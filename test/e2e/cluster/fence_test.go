@@ -18,11 +18,12 @@ import (
 const etcdTimeout = 10 * time.Second
 
 // fenceAudit replays etcd's history to check that no incarnation committed after its
-// registration was gone.
+// registration was gone. A value with copies of batches is a commit too.
 type fenceAudit struct {
 	revision   int64 // replayed up to here
 	live       map[string]bool
 	commits    int
+	copies     int // values under fast/
 	violations []error
 }
 
@@ -53,10 +54,15 @@ func (a *fenceAudit) catchUp(ctx context.Context, c *harness.Cluster) error {
 }
 
 func (a *fenceAudit) apply(key string, put bool) {
-	switch kind, incarnation, _ := strings.Cut(key, "/"); {
+	kind, rest, _ := strings.Cut(key, "/")
+	incarnation, _, _ := strings.Cut(rest, "/")
+	if kind == "fast" && put {
+		a.copies++
+	}
+	switch {
 	case kind == "incarnation":
 		a.live[incarnation] = put
-	case kind == "head" && put:
+	case put && (kind == "head" || kind == "fast"):
 		if a.commits++; !a.live[incarnation] {
 			a.violations = append(a.violations, fmt.Errorf("incarnation %s committed at revision %d, after it was fenced", incarnation, a.revision))
 		}
@@ -97,7 +103,7 @@ func commitAfterFence(s *scenario) {
 	result := make(chan error, 1)
 	s.eventually(func() error {
 		p := s.probeOn(victim)
-		go func() { result <- p.produce(value, harness.Timeout) }()
+		go func() { result <- p.produce(tooLargeToCopy(value), harness.Timeout) }()
 		select {
 		case <-uploads.arrived:
 			return nil
@@ -110,6 +116,20 @@ func commitAfterFence(s *scenario) {
 	s.revokeLease(victim)
 	uploads.release()
 	s.awaitServing(others)
+	victim.EtcdLink.Restore()
+	s.wantNoAck(receive(s, result, "the result of the write"))
+}
+
+// lateCommit holds back a commit on its way to etcd until the lease is revoked. With fast commits,
+// it carries a copy of the record.
+func lateCommit(s *scenario) {
+	victim, _ := s.pick()
+	p := s.probeOn(victim)
+	victim.EtcdLink.Cut()
+	result := make(chan error, 1)
+	go func() { result <- p.produce("committed too late", harness.Timeout) }()
+	time.Sleep(100 * time.Millisecond)
+	s.revokeLease(victim)
 	victim.EtcdLink.Restore()
 	s.wantNoAck(receive(s, result, "the result of the write"))
 }

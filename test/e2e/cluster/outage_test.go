@@ -3,9 +3,7 @@
 package cluster
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kaasd/test/harness"
@@ -186,22 +182,11 @@ func (p *reportingProducer) verify(s *scenario, rejected []int) {
 
 // countValues returns how often each number is in a topic of one partition.
 func (s *scenario) countValues(topic string) map[int]int {
-	client := s.connect(kgo.ConsumeTopics(topic))
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(s.t.Context(), harness.Timeout)
-	defer cancel()
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	s.must(errors.Join(err, ends.Error()))
 	copies := map[int]int{}
-	for next := int64(0); next < ends[topic][0].Offset; {
-		fetches := client.PollFetches(ctx)
-		s.must(fetches.Err())
-		for _, r := range fetches.Records() {
-			number, err := strconv.Atoi(string(r.Value))
-			s.must(err)
-			copies[number]++
-			next = r.Offset + 1
-		}
+	for _, r := range s.readTopic(topic) {
+		number, err := strconv.Atoi(string(r.Value))
+		s.must(err)
+		copies[number]++
 	}
 	return copies
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -55,6 +56,9 @@ func (p probe) produce(value string, timeout time.Duration) error {
 	batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, []byte(value)).Batch()
 	return c.Produce(harness.ProduceFrame(timeout, batch, p.topic, p.partition))
 }
+
+// tooLargeToCopy pads a value so that it waits for the bucket with fast commits too.
+func tooLargeToCopy(value string) string { return value + strings.Repeat(" ", 16<<10) }
 
 func (p probe) fetch(offset int64) (kmsg.FetchResponseTopicPartition, error) {
 	c, err := harness.Dial(p.node.Address, harness.Timeout)

@@ -5,6 +5,7 @@ package cluster
 import (
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"kaasd/test/harness"
@@ -22,7 +23,7 @@ func loseEtcdData(s *scenario) {
 	before, p := s.awaitLeaders(s.Nodes), s.probeOn(s.Nodes[0])
 	s.wipeEtcd()
 	s.awaitNotLeader(p)
-	s.Kill()
+	s.stopWithoutEtcd()
 	if err := s.Nodes[0].Start(); err == nil || !strings.Contains(err.Error(), "kaasd cluster recover") {
 		s.t.Fatalf("start on an empty etcd: got %v, want advice to recover", err)
 	}
@@ -34,6 +35,19 @@ func loseEtcdDataAfterCleanStop(s *scenario) {
 	s.stopAll()
 	s.wipeEtcd()
 	s.recoverUnderLoad(before)
+}
+
+// stopWithoutEtcd lets brokers with fast commits upload what they have acknowledged. Others need no time.
+func (s *scenario) stopWithoutEtcd() {
+	if !s.hasFastCommits() {
+		s.Kill()
+		return
+	}
+	var stops sync.WaitGroup
+	for _, n := range s.Nodes {
+		stops.Go(func() { _ = n.Stop() }) // it cannot hand over its logs
+	}
+	stops.Wait()
 }
 
 func (s *scenario) wipeEtcd() {
@@ -68,6 +82,9 @@ func (s *scenario) recoverEtcd() {
 		s.t.Fatalf("got %q and error %v, want success with progress", out, err)
 	}
 	s.t.Logf("%s", out)
+	if got, want := strings.Contains(string(out), "fast commits"), s.hasFastCommits(); got != want {
+		s.t.Errorf("warning about fast commits: got %t, want %t", got, want)
+	}
 	s.must(s.Start())
 }
 

@@ -173,6 +173,9 @@ func (s *scenario) awaitHealthy() {
 	s.awaitServing(s.Nodes)
 	s.eventually(func() error { return s.fence.catchUp(s.t.Context(), s.Cluster) })
 	s.must(errors.Join(s.fence.violations...))
+	if s.hasFastCommits() {
+		s.awaitCopies(s.Nodes...)
+	}
 }
 
 // awaitMetric waits until the sum of a series over the brokers is at least 1.

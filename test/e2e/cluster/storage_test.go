@@ -4,6 +4,8 @@ package cluster
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -50,6 +52,35 @@ func (s *scenario) wantRecord(topic string, offset int64, value string) {
 		}
 		return nil
 	})
+}
+
+// readTopic returns all records of a topic that has no transactions, in order within each partition.
+func (s *scenario) readTopic(topic string) (records []*kgo.Record) {
+	s.t.Helper()
+	client := s.connect(kgo.ConsumeTopics(topic))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(s.t.Context(), harness.Timeout)
+	defer cancel()
+	for total := s.countRecords(topic); len(records) < total; {
+		fetches := client.PollFetches(ctx)
+		s.must(fetches.Err())
+		records = append(records, fetches.Records()...)
+	}
+	return records
+}
+
+// countRecords returns the sum of a topic's end offsets.
+func (s *scenario) countRecords(topic string) (total int) {
+	s.t.Helper()
+	admin := kadm.NewClient(s.connect())
+	defer admin.Close()
+	var ends kadm.ListedOffsets
+	s.eventually(func() (err error) {
+		ends, err = admin.ListEndOffsets(s.t.Context(), topic)
+		return errors.Join(err, ends.Error())
+	})
+	ends.Each(func(end kadm.ListedOffset) { total += int(end.Offset) })
+	return total
 }
 
 // wantStorageError waits until a fetch from partition 0 fails. None may return records.
@@ -137,7 +168,7 @@ func TestUnreadableSegments(t *testing.T) {
 		s.write("archived", "recent")
 		p := s.probeOn(s.Nodes[0])
 		s.MinIO.Kill()
-		s.wantNoAck(p.produce("while the store is down", time.Second))
+		s.wantNoAck(p.produce(tooLargeToCopy("while the store is down"), time.Second))
 		s.wantRecord("archived", 0, "before")
 		s.wantRecord("archived", 4, "recent")
 		s.wantStorageError("cold", 0)
@@ -153,7 +184,7 @@ func TestMissingWALObjectNeverTruncates(t *testing.T) {
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-checkpoint-interval=1h", "--cluster-shards=1")}
 	s.createTopic("events", nil)
 	s.write("events", "first")
-	s.write("events", "last")
+	s.write("events", tooLargeToCopy("last"))
 	s.Kill()
 	s.revokeLease(s.Nodes[0])
 	last := s.awaitObject("wal/", "last")
@@ -231,4 +262,5 @@ func (s *scenario) wantNoGarbage() {
 	for _, prefix := range prefixes {
 		s.awaitNoObjects(prefix, func(string) bool { return true })
 	}
+	s.awaitNoCopies()
 }

@@ -50,24 +50,41 @@ func isWALUploadOf(text string) func(*http.Request) bool {
 	}
 }
 
+// isRecordUpload matches no heartbeat or metadata.
+func isRecordUpload(r *http.Request) bool {
+	return isArchiveUpload(r) || (r.Method == http.MethodPut && isWAL(r))
+}
+
+// refuseRequests replaces the brokers' interceptors.
+func refuseRequests(match func(*http.Request) bool, nodes ...*harness.Node) (allow func()) {
+	for _, n := range nodes {
+		n.Store.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if match(r) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			store.ServeHTTP(w, r)
+		})
+	}
+	return func() {
+		for _, n := range nodes {
+			n.Store.Intercept(nil)
+		}
+	}
+}
+
 func failUploads(s *scenario) {
 	victim, others := s.pick()
-	victim.Store.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
-		if r.Method == http.MethodPut {
-			w.WriteHeader(http.StatusServiceUnavailable)
-			return
-		}
-		store.ServeHTTP(w, r)
-	})
+	allow := refuseRequests(func(r *http.Request) bool { return r.Method == http.MethodPut }, victim)
 	s.awaitServing(others)
-	victim.Store.Intercept(nil)
+	allow()
 }
 
 func killStore(s *scenario) {
 	observer, _ := s.pick()
 	p := s.probeOn(observer)
 	s.MinIO.Kill()
-	s.wantNoAck(p.produce("while the store is down", time.Second))
+	s.wantNoAck(p.produce(tooLargeToCopy("while the store is down"), time.Second))
 	s.sleepUpTo(3 * s.lease)
 	s.must(s.MinIO.Start())
 }
