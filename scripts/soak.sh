@@ -14,9 +14,9 @@ unset SOAK # each part says whether it wants the long variants of its tests
 export ALL_CLIENTS=1
 
 # These mostly wait, so they share the machine. The longest come first.
-shared='cluster-clients matrix namespace-clients old-tools hosts differential docker systemd'
+shared='cluster-clients fast-clients fast-etcd matrix namespace-clients old-tools hosts differential docker systemd'
 # These need every core, or measure time.
-alone='power-cuts rates tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
+alone='power-cuts rates tests race go-suite cluster-faults fast-faults fast-latency other-stores arm64 dist floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
@@ -27,7 +27,9 @@ unset SUITES
 
 # e2e PACKAGES ARGS...: runs Go tests under test/e2e with their long variants.
 e2e() { SOAK=$length PACKAGES=$1 scripts/go-suite.sh -timeout 3h "${@:2}"; }
-cluster_faults() { e2e "./test/e2e/cluster $*" -skip SeparateHosts; }
+# These tests of cluster mode are parts of their own.
+own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile'
+cluster_faults() { e2e "./test/e2e/cluster $*" -skip "$own_parts"; }
 
 run_part() {
   case $1 in
@@ -41,6 +43,10 @@ run_part() {
   differential | arm64) e2e "./test/e2e/$1" ;;
   hosts) e2e ./test/e2e/cluster -run SeparateHosts ;;
   cluster-faults) cluster_faults ;;
+  fast-faults) FAST_COMMITS=1 e2e ./test/e2e/cluster -skip "$own_parts|TestFastCommits" ;;
+  fast-clients) FAST_COMMITS=1 SOAK=1 scripts/cluster-clients.sh ;;
+  fast-etcd) e2e ./test/e2e/cluster -run EtcdLevelsOff ;;
+  fast-latency) e2e ./test/e2e/cluster -run RealClientsWhile ;;
   fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
