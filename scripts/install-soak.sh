@@ -1,11 +1,14 @@
 #!/bin/bash
 # Provides what the sandboxed tests of "make soak" need in .cache. It starts no service and registers no emulator.
 #
-#   coredns/      CoreDNS, for the kubelet's pods
-#   docker/       Debian's Docker Engine, unpacked
-#   debian-root/  the root file system of a Debian with systemd
-#   network/      ip and nft, unpacked with their libraries
-#   qemu/         the arm64 emulator of qemu-user-static
+#   coredns/         CoreDNS, for the kubelet's pods
+#   debian-root/     the root file system of a Debian with systemd
+#   docker/          Debian's Docker Engine, unpacked
+#   kafka-provider/  OpenTofu's provider Mongey/kafka
+#   kaskade/         the terminal console
+#   network/         ip and nft, unpacked with their libraries
+#   opentofu/        OpenTofu
+#   qemu/            the arm64 emulator of qemu-user-static
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=tools/download.sh
@@ -33,3 +36,16 @@ provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
 provide debian-root unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,procps,passwd bookworm . http://deb.debian.org/debian
+
+# go_tool DIRECTORY MODULE VERSION: builds a program that "go install" cannot.
+go_tool() {
+  mkdir "$1"
+  go mod init -C "$1" tool
+  go get -C "$1" -tool "$2@$3"
+  CGO_ENABLED=0 go build -C "$1" -buildvcs=false -trimpath -ldflags '-s -w' -o . "$2"
+}
+
+# The tools of docs/team-tools.md.
+download opentofu conda_packages --file "$root/scripts/tools/opentofu.txt"
+download kaskade python_environment "$root/scripts/tools/kaskade.txt" "$(python3 --version)"
+download kafka-provider go_tool github.com/Mongey/terraform-provider-kafka v0.13.1
