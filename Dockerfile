@@ -6,15 +6,16 @@
 ARG VERSION=0.6.0
 
 FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
+WORKDIR /src
+COPY go.mod go.sum ./
+# This precedes the arguments, so that all platforms and versions share it.
+RUN go mod download
+COPY . .
 # No defaults: in BuildKit they would override the values of --platform.
 ARG TARGETOS
 ARG TARGETARCH
 ARG VERSION
 ARG REVISION=
-WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
-COPY . .
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
       -ldflags "-s -w -X main.version=$VERSION -X main.revision=$REVISION" -o /out/usr/bin/kaasd ./cmd/kaasd \
  && mkdir -p /out/etc/kaasd \

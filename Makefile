@@ -24,7 +24,7 @@ UNIT      = $(filter-out $(HEAVY),$(filter kaasd/internal kaasd/internal/% kaasd
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build demo tools version test integration race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
+.PHONY: build demo tools version test integration race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
@@ -47,6 +47,7 @@ soak:   build ; SOAK=1 scripts/soak.sh
 soak-long: build ; SOAK=long scripts/soak.sh
 install: ; $(GO) install -ldflags '$(LDFLAGS)' ./cmd/kaasd
 dist:   ; VERSION=$(VERSION) scripts/dist.sh
+publish: ; VERSION=$(VERSION) REVISION=$(REVISION) scripts/publish.sh
 image:  ; $(call docker,kaasd) .
 image-compat: ; $(call docker,kaasd-compat) --target compat .
 image-sync: ; $(call docker,kaasd-sync) --target sync .

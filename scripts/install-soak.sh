@@ -2,6 +2,7 @@
 # Provides what the sandboxed tests of "make soak" need in .cache. It starts no service and registers no emulator.
 #
 #   coredns/         CoreDNS, for the kubelet's pods
+#   crane/           crane, for "make publish"
 #   debian-root/     the root file system of a Debian with systemd
 #   docker/          Debian's Docker Engine, unpacked
 #   kafka-provider/  OpenTofu's provider Mongey/kafka
@@ -9,6 +10,7 @@
 #   network/         ip and nft, unpacked with their libraries
 #   opentofu/        OpenTofu
 #   qemu/            the arm64 emulator of qemu-user-static
+#   registry/        Debian's container registry, unpacked
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=tools/download.sh
@@ -34,6 +36,8 @@ provide network unpack nftables libnftables1 libnftnl11 libmnl0 libxtables12 lib
 download coredns conda_packages coredns
 provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
+provide registry unpack docker-registry
+download crane conda_packages --file "$root/scripts/tools/crane.txt"
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
 provide debian-root unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,procps,passwd bookworm . http://deb.debian.org/debian
 

@@ -25,3 +25,36 @@ jobs:
           name: kaasd-${{ github.ref_name }}
           path: dist/
           if-no-files-found: error
+  publish:
+    needs: dist
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # Two tags at once would race for "latest".
+    concurrency: publish
+    permissions:
+      contents: write # the draft release
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: kaasd-${{ github.ref_name }}
+          path: dist
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          cache: false
+      # The runner has docker, helm and gh.
+      - run: go install github.com/google/go-containerregistry/cmd/crane@v0.21.6
+      # The compat image installs Debian's packages for arm64.
+      - uses: docker/setup-qemu-action@v3
+        with:
+          platforms: arm64
+      - env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          make publish REGISTRY="ghcr.io/$GITHUB_REPOSITORY_OWNER" SOURCE="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" DRAFT_FILES=dist

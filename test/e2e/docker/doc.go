@@ -1,8 +1,8 @@
 // Package docker runs the images and compose files on Debian's Docker Engine, and the deb in a
-// container with systemd.
+// container with systemd. It also runs "make publish" against Debian's registry.
 //
 // Each test starts its own engine in a sandbox (see kaasd/test/harness/sandbox). The sandbox has
-// its own loopback, so the tests use the ports of the installation guide. It reaches no registry,
+// its own loopback, so the tests use the ports of the installation guide. It reaches no public registry,
 // so every image but kaasd's is a stand-in, made of a Debian root and this machine's programs.
 //
 // The tests need SOAK=1, Linux, root and scripts/install-soak.sh.

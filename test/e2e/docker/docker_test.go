@@ -17,7 +17,7 @@ const localBroker = "localhost:9092"
 
 // enterWithEngine prepares an engine that can build the image. It returns nil unless
 // the caller is the copy of the test in the sandbox.
-func enterWithEngine(t *testing.T) *engine {
+func enterWithEngine(t *testing.T, architectures ...string) *engine {
 	soak.Only(t)
 	if !sandbox.Inside() {
 		run(t, "go", "mod", "download")
@@ -26,7 +26,7 @@ func enterWithEngine(t *testing.T) *engine {
 		return nil
 	}
 	e := startEngine(t)
-	loadBaseImages(t)
+	loadBaseImages(t, architectures...)
 	return e
 }
 

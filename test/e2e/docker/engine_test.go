@@ -43,10 +43,10 @@ func startEngine(t *testing.T) *engine {
 	t.Setenv("DOCKER_CONFIG", dir+"/client")
 	link(t, harness.Cache("compose/bin/docker-compose"), dir+"/client/cli-plugins/docker-compose")
 
-	// The "opt" plugin would create /opt/containerd.
+	// The "opt" plugin would create /opt/containerd. The default state directory is left to a kubelet's containerd.
 	write(t, dir+"/containerd.toml", fmt.Sprintf(`version = 2
 root = "%[1]s/containerd"
-state = "/run/containerd"
+state = "/run/docker-containerd"
 disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
 grpc.address = "%[1]s/containerd.sock"
 `, dir))

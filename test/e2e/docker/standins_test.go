@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -59,11 +60,14 @@ func debianWith(t *testing.T, programs ...string) standIn {
 }
 
 // loadBaseImages loads stand-ins for the images that the Dockerfile's default target names.
-func loadBaseImages(t *testing.T) {
+// Builds are quick for this machine's architecture and for the others that are given.
+func loadBaseImages(t *testing.T, architectures ...string) {
 	goRoot := run(t, "go", "env", "GOROOT")
 	golang := debianWith(t, goRoot+"/bin/go")
 	golang.files = append(golang.files, goRoot+"/VERSION", goRoot+"/go.env", goRoot+"/pkg", goRoot+"/src")
-	golang.files = append(golang.files, compiledPackages(t)...)
+	for _, architecture := range append(architectures, runtime.GOARCH) {
+		golang.files = append(golang.files, compiledPackages(t, architecture)...)
+	}
 	golang.changes = []string{"ENV GOTOOLCHAIN=local GOCACHE=" + run(t, "go", "env", "GOCACHE") + " GOPROXY=" + serveModules(t)}
 	// The compiled packages are of use only with the flags that made them.
 	golang.changes = append(golang.changes, `ENV GOFLAGS="`+run(t, "go", "env", "GOFLAGS")+`"`)
@@ -107,9 +111,9 @@ func serveModules(t *testing.T) string {
 
 // compiledPackages returns the files of Go's build cache that save the Dockerfile four minutes of compiling.
 // If Go changes the cache's layout, the build is only slower.
-func compiledPackages(t *testing.T) []string {
+func compiledPackages(t *testing.T, architecture string) []string {
 	cache := run(t, "go", "env", "GOCACHE")
-	packages := run(t, "env", "CGO_ENABLED=0", "go", "list", "-trimpath", "-export", "-deps",
+	packages := run(t, "env", "CGO_ENABLED=0", "GOARCH="+architecture, "go", "list", "-trimpath", "-export", "-deps",
 		"-f={{if .Export}}{{.BuildID}} {{.Export}}{{end}}", "./cmd/kaasd", "./cmd/kaasd-sync")
 	var files []string
 	for line := range strings.SplitSeq(packages, "\n") {
