@@ -68,7 +68,7 @@ func testConsoles(t *testing.T, brokers ...*brokertest.Broker) {
 	}
 
 	for user, want := range map[string]consoleView{
-		"shop":        {topics: []string{"orders"}, groups: []string{"billing"}},
+		"shop":        {topics: []string{"orders"}, groups: []string{"billing"}, listsACLs: true},
 		"shop.app":    {topics: []string{"orders"}, groups: []string{"billing"}},
 		"shop.viewer": {topics: []string{"orders"}, groups: []string{"billing"}},
 		"shop.new":    {}, // restricted, and without an ACL
@@ -91,7 +91,10 @@ func describeQuorum(p *rawClient, version int16) *message.DescribeQuorumResponse
 }
 
 // consoleView is what a user should see.
-type consoleView struct{ topics, groups []string }
+type consoleView struct {
+	topics, groups []string
+	listsACLs      bool
+}
 
 // checkBroker sends the requests about the cluster, which a console may send to any broker.
 func (v consoleView) checkBroker(t *testing.T, p *rawClient, brokers int) {
@@ -124,6 +127,17 @@ func (v consoleView) checkBroker(t *testing.T, p *rawClient, brokers int) {
 	expectEqual(t, "error of ListPartitionReassignments", moves.ErrorCode, kafka.NoError)
 	quotas := call[message.DescribeClientQuotasResponse](p, 1, &message.DescribeClientQuotasRequest{})
 	expectEqual(t, "error of DescribeClientQuotas", quotas.ErrorCode, kafka.NoError)
+
+	// Only a console's page of ACLs needs this request.
+	const anything = 1
+	acls := call[message.DescribeAclsResponse](p, 3, &message.DescribeAclsRequest{
+		ResourceTypeFilter: anything, PatternTypeFilter: anything, Operation: anything, PermissionType: anything,
+	})
+	want := kafka.ClusterAuthorizationFailed
+	if v.listsACLs {
+		want = kafka.NoError
+	}
+	expectEqual(t, "error of DescribeAcls", acls.ErrorCode, want)
 }
 
 // checkLists sends the requests that a client spreads over the brokers.
