@@ -25,7 +25,7 @@ config:
   quota.model: kafka
   shutdown.delay: 5s
 
-# Cluster mode: several brokers on an existing etcd and bucket. It needs Kubernetes 1.28.
+# Cluster mode: several brokers on etcd and an existing bucket. It needs Kubernetes 1.28.
 # Other cluster.* settings, such as cluster.prefix and cluster.cache.bytes, go in config.
 cluster:
   enabled: false
@@ -33,8 +33,16 @@ cluster:
   # A volume source for the cache, such as {ephemeral: {volumeClaimTemplate: ...}}.
   # The default is an emptyDir, with a request for cluster.cache.bytes of ephemeral-storage.
   cacheVolume: {}
+  # With replicas=0, runs a Job that has the brokers' settings and Secrets; see docs/kubernetes.md.
+  job:
+    # recover or import.
+    command: ""
+    # For import: the single node's PersistentVolumeClaim.
+    claim: ""
   etcd:
-    # The client URL of each member.
+    # Run three members of etcd in this release. On a running cluster, this needs a recovery.
+    bundled: false
+    # Or the client URL of each member of an existing etcd.
     endpoints: []
     # Secret with ca.crt.
     caSecret: ""
@@ -44,6 +52,22 @@ cluster:
     user: ""
     passwordSecret: ""
     passwordKey: password
+    # The remaining values apply to the bundled etcd.
+    # Secret with the members' tls.crt and tls.key. Unless it, caSecret and clientSecret are set,
+    # the chart generates all three, which needs helm install or upgrade.
+    memberSecret: ""
+    image:
+      repository: gcr.io/etcd-development/etcd
+      tag: v3.7.5
+      digest: ""
+      pullPolicy: IfNotPresent
+    # Each member's volume, which should be an SSD. An upgrade cannot change these two.
+    size: 10Gi
+    storageClass: ""
+    # Enough for the highest cluster.fast.commit.rate.
+    resources:
+      requests: {cpu: 200m, memory: 2Gi}
+      limits: {memory: 2Gi}
   s3:
     endpoint: ""
     bucket: ""
@@ -113,6 +137,7 @@ networkPolicy:
   # Who can reach the listeners. Empty allows all clients.
   kafkaFrom: []
   # Who can reach the HTTP port, such as Prometheus. Empty allows no pod; probes still work.
+  # They can also read the bundled etcd's metrics, on port 2381.
   httpFrom: []
 
 # An upgrade cannot change these. To enlarge the volume, edit its PersistentVolumeClaim.
@@ -138,8 +163,8 @@ extraVolumeMounts: []
 # For the brokers. In cluster mode, the default spreads them over nodes.
 topologySpreadConstraints: []
 
-# These apply to the broker and kaasd-sync pods. Of affinity, kaasd-sync gets only nodeAffinity.
-# podLabels, nodeSelector, tolerations, affinity and priorityClassName under sync replace them.
+# These apply to all pods. Of affinity, those other than the brokers get only nodeAffinity.
+# podLabels, nodeSelector, tolerations, affinity and priorityClassName under sync or cluster.etcd replace them.
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}

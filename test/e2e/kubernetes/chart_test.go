@@ -34,6 +34,7 @@ func TestKubernetes(t *testing.T) {
 	t.Run("tenants on three brokers", c.testTenants)
 	t.Run("NetworkPolicy", c.testNetworkPolicy)
 	t.Run("cluster values", c.testClusterValues)
+	t.Run("bundled etcd", c.testBundledEtcd)
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
 	t.Run("client files", c.testClientFiles)

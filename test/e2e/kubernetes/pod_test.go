@@ -52,15 +52,15 @@ type pod struct {
 	addresses map[string]string // by port name
 }
 
-// newPod reads a workload's pod template and checks that the API server admits it.
-func (r *release) newPod(workload string) *pod {
+// admit reads a workload's pod template, checks that the API server admits it, and returns its spec.
+func (r *release) admit(apiVersion, workload string) []byte {
 	var w struct {
 		Spec struct {
 			Template             struct{ Spec map[string]any }
 			VolumeClaimTemplates []struct{ Metadata struct{ Name string } }
 		}
 	}
-	must(r.t, r.get(r.path("apps/v1", workload), &w))
+	must(r.t, r.get(r.path(apiVersion, workload), &w))
 	template := w.Spec.Template.Spec
 	for _, claim := range w.Spec.VolumeClaimTemplates {
 		template["volumes"] = append(template["volumes"].([]any), map[string]any{"name": claim.Metadata.Name})
@@ -68,7 +68,11 @@ func (r *release) newPod(workload string) *pod {
 	spec, err := json.Marshal(template)
 	must(r.t, err)
 	must(r.t, r.request(http.MethodPost, r.path("v1", "pods?dryRun=All"), "metadata: {name: pod}\nspec: "+string(spec), nil))
+	return spec
+}
 
+func (r *release) newPod(workload string) *pod {
+	spec := r.admit("apps/v1", workload)
 	p := &pod{r: r, root: r.t.TempDir(), addresses: map[string]string{}}
 	must(r.t, json.Unmarshal(spec, &p.spec))
 	if account := p.spec.ServiceAccountName; account != "" {

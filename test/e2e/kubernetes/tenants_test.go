@@ -95,7 +95,7 @@ config:
 	admin.awaitTenants(t, want)
 	must(t, brokers[0].WaitUntil(func() bool { return checkout.isThrottled(t) }))
 
-	r.wantIngress(`
+	r.wantIngress("kaasd", `
 - ports: [{port: 9092, protocol: TCP}]
 - ports: [{port: 9404, protocol: TCP}]
   from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
@@ -107,15 +107,15 @@ const brokerPods = "{podSelector: {matchLabels: {app.kubernetes.io/name: kaasd, 
 
 func (c *cluster) testNetworkPolicy(t *testing.T) {
 	r := c.install(t, "closed", "--set", "networkPolicy.enabled=true,networkPolicy.kafkaFrom[0].ipBlock.cidr=192.0.2.0/24")
-	r.wantIngress("- {ports: [{port: 9092, protocol: TCP}], from: [{ipBlock: {cidr: 192.0.2.0/24}}, " + brokerPods + "]}")
+	r.wantIngress("kaasd", "- {ports: [{port: 9092, protocol: TCP}], from: [{ipBlock: {cidr: 192.0.2.0/24}}, " + brokerPods + "]}")
 }
 
 // wantIngress checks the rules that the API server has stored. No network plugin enforces them here.
-func (r *release) wantIngress(rules string) {
+func (r *release) wantIngress(name, rules string) {
 	r.t.Helper()
 	var policy struct{ Spec struct{ Ingress any } }
 	var want any
-	must(r.t, r.get(r.path("networking.k8s.io/v1", "networkpolicies/kaasd"), &policy))
+	must(r.t, r.get(r.path("networking.k8s.io/v1", "networkpolicies/"+name), &policy))
 	must(r.t, yaml.Unmarshal([]byte(rules), &want))
 	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(policy.Spec.Ingress)); diff != "" {
 		r.t.Errorf("ingress (-want +got):\n%s", diff)

@@ -87,6 +87,8 @@ http.config.file: /etc/kaasd/http/web.yml
 {{- include "kaasd.validateServices" . -}}
 {{- if include "kaasd.clustered" . -}}
   {{- include "kaasd.validateCluster" . -}}
+{{- else if or (include "kaasd.bundledEtcd" .) (($values.cluster).job).command -}}
+  {{- fail "cluster.etcd.bundled and cluster.job require cluster.enabled=true" -}}
 {{- else if or (($values.cluster).etcd).endpoints (($values.cluster).s3).bucket (hasKey $values.config "cluster.etcd.endpoints") -}}
   {{- fail "etcd endpoints and a bucket require cluster.enabled=true" -}}
 {{- end -}}

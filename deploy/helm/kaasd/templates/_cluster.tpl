@@ -5,9 +5,10 @@
 
 {{/* Secret names by volume name. */}}
 {{- define "kaasd.clusterSecrets" -}}
-etcd-ca: {{ quote .Values.cluster.etcd.caSecret }}
-etcd-client: {{ quote .Values.cluster.etcd.clientSecret }}
-etcd-password: {{ .Values.cluster.etcd.passwordSecret | default "" | quote }}
+{{- $etcd := include "kaasd.etcd" . | fromYaml -}}
+etcd-ca: {{ quote $etcd.caSecret }}
+etcd-client: {{ quote $etcd.clientSecret }}
+etcd-password: {{ $etcd.passwordSecret | default "" | quote }}
 s3: {{ quote .Values.cluster.s3.existingSecret }}
 s3-ca: {{ quote .Values.cluster.s3.caSecret }}
 {{- end }}
@@ -15,7 +16,7 @@ s3-ca: {{ quote .Values.cluster.s3.caSecret }}
 {{/* Brokers call each other by IP address, because DNS caches outlast a restart. The
 brackets suit both IPv4 and IPv6. */}}
 {{- define "kaasd.clusterSettings" -}}
-{{- $etcd := .Values.cluster.etcd }}{{ $s3 := .Values.cluster.s3 -}}
+{{- $etcd := include "kaasd.etcd" . | fromYaml }}{{ $s3 := .Values.cluster.s3 -}}
 node.id: $(POD_INDEX)
 cluster.listen: ":9095"
 cluster.advertise: "[$(POD_IP)]:9095"
@@ -65,8 +66,16 @@ serviceAccountName: {{ quote . }}
 
 {{- define "kaasd.validateCluster" -}}
 {{- $s3 := .Values.cluster.s3 -}}
-{{- if not (and .Values.cluster.etcd.endpoints $s3.endpoint $s3.bucket) -}}
-  {{- fail "cluster.enabled requires cluster.etcd.endpoints, cluster.s3.endpoint and cluster.s3.bucket" -}}
+{{- if not (and (or .Values.cluster.etcd.endpoints .Values.cluster.etcd.bundled) $s3.endpoint $s3.bucket) -}}
+  {{- fail "cluster.enabled requires cluster.etcd.endpoints or cluster.etcd.bundled, cluster.s3.endpoint and cluster.s3.bucket" -}}
+{{- end -}}
+{{- include "kaasd.validateEtcd" . -}}
+{{- with .Values.cluster.job -}}
+  {{- if and .command (ne (int $.Values.cluster.replicas) 0) -}}
+    {{- fail "cluster.job.command requires cluster.replicas=0 (empty it to start the brokers)" -}}
+  {{- else if and (eq (toString .command) "import") (not .claim) -}}
+    {{- fail "cluster.job.command=import requires cluster.job.claim, the single node's PersistentVolumeClaim" -}}
+  {{- end -}}
 {{- end -}}
 {{- $annotated := (.Values.serviceAccount).annotations -}}
 {{- if and $annotated $s3.serviceAccountName -}}

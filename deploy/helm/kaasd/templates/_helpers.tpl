@@ -29,7 +29,7 @@ labels:
   {{- end }}
 {{- end }}
 
-{{/* The fields that both pods have. Takes the values that apply to the pod. */}}
+{{/* The fields that all pods have. Takes the values that apply to the pod. */}}
 {{- define "kaasd.podSpec" -}}
 enableServiceLinks: false
 securityContext:
@@ -39,6 +39,18 @@ securityContext:
 {{ dict $field $value | toYaml }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* The values for a pod other than a broker's. Takes a list: the root context, and the values that replace the brokers'.
+Rules that keep brokers apart would make such a pod take a broker's node, so it inherits only nodeAffinity. */}}
+{{- define "kaasd.otherPodValues" -}}
+{{- $values := (first .).Values -}}
+{{- $pod := pick $values "podSecurityContext" "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "podLabels" -}}
+{{- $_ := pick ($values.affinity | default dict) "nodeAffinity" | set $pod "affinity" -}}
+{{- range $key, $value := pick (last .) "nodeSelector" "tolerations" "affinity" "priorityClassName" "podLabels" -}}
+  {{- $_ := set $pod $key $value -}}
+{{- end -}}
+{{- toYaml $pod -}}
 {{- end }}
 
 {{- define "kaasd.image" -}}

@@ -1,12 +1,7 @@
 {{- if .Values.sync.enabled }}
 {{- $name := include "kaasd.name" . }}
 {{- $sync := .Values.sync }}
-{{- /* Rules that keep brokers apart would make kaasd-sync take a broker's node. */}}
-{{- $pod := pick .Values "podSecurityContext" "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "podLabels" }}
-{{- $_ := pick (.Values.affinity | default dict) "nodeAffinity" | set $pod "affinity" }}
-{{- range $key, $value := pick $sync "nodeSelector" "tolerations" "affinity" "priorityClassName" "podLabels" }}
-{{- $_ := set $pod $key $value }}
-{{- end }}
+{{- $pod := include "kaasd.otherPodValues" (list . $sync) | fromYaml }}
 {{- /* Client files name the listener "client" if it has SASL, or else the first that has. */}}
 {{- $client := "" }}
 {{- range $key, $_ := .Values.listeners }}
