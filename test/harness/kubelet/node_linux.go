@@ -65,9 +65,21 @@ func Start(t *testing.T) *Node {
 	n.startControlPlane()
 	n.startKubelet()
 	n.startServices()
+	t.Cleanup(n.logFailure)
 	n.createVolumes()
 	n.Await("kubectl wait --for condition=Ready node/" + Name + " && kubectl get serviceaccount default")
 	return n
+}
+
+// logFailure shows the pods, the latest warnings and the end of each container's log if the test has failed.
+func (n *Node) logFailure() {
+	if !n.t.Failed() {
+		return
+	}
+	state, _ := n.Try(`kubectl get pods -A
+		kubectl get events -A --field-selector type=Warning --sort-by lastTimestamp | tail -n 20
+		tail -n 8 /var/log/pods/*/*/*.log | cut -c -500`)
+	n.t.Log(state)
 }
 
 func (n *Node) setEnvironment() {
@@ -248,14 +260,11 @@ func (n *Node) Try(script string) (string, error) {
 	return strings.TrimSpace(string(output)), err
 }
 
-// Run is Try for a script that must succeed. A failure shows the state of all pods.
+// Run is Try for a script that must succeed.
 func (n *Node) Run(script string) string {
 	n.t.Helper()
 	output, err := n.Try(script)
-	if err != nil {
-		state, _ := n.Try("kubectl get pods -A; kubectl get events -A --field-selector type=Warning | tail -30")
-		n.t.Fatalf("%v\n%s", err, state)
-	}
+	harness.Must(n.t, err)
 	return output
 }
 
