@@ -38,7 +38,7 @@ def backfill(partition: int) -> None:
         producer.produce("backfill", value, partition=partition, on_delivery=lambda error, _: errors.append(error))
     producer.purge(in_queue=True, in_flight=False)
     producer.flush()
-    print("acknowledged", errors.count(None))
+    print("acknowledged", sum(error is None for error in errors))
 
 
 def report(key: str, sent: float, error: KafkaError | None, _: Message) -> None:
