@@ -154,6 +154,23 @@ func TestSmallRunsAreWrittenEarlyFromHalfOfTheLimit(t *testing.T) {
 	})
 }
 
+func TestLightProducerCausesNoEarlyWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBacklog(fixedDisk{60e6, 1})
+		newLog(b).append(ads, 30e6)
+		light := newLog(b).append(ads, 20_000)
+		synctest.Wait()
+		if len(light.payers) > 0 {
+			t.Error("20 kB beside 30 MB were written early")
+		}
+		light.append(ads, step)
+		synctest.Wait()
+		if len(light.payers) == 0 {
+			t.Error("a whole step was not written early")
+		}
+	})
+}
+
 func TestSyncLeavesLaterBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBacklog(fixedDisk{60e6, 1})

@@ -5,7 +5,7 @@
 // from delaying the syncs of others:
 //
 //  1. A log is written before its sync as soon as it has EarlySteps steps, and all logs of a tenant
-//     are once the tenant reaches half of its limit (early_write.go).
+//     but the smallest are once the tenant reaches half of its limit (early_write.go).
 //  2. A tenant's producers wait while it has more unwritten bytes than the disk writes for it in half
 //     a flush interval (admission.go).
 //  3. They also wait while one of its syncs is half an interval late, unless it has few unsynced

@@ -7,9 +7,16 @@ func (r *run) isLarge(limits bounds) bool { return r.unwritten >= EarlySteps*lim
 
 func (a *account) writesAllEarly(limits bounds) bool { return a.unwritten >= limits.early }
 
+// isNegligible reports whether the run is so small that all such runs of its tenant hardly add to the
+// backlog. Writing those early would cost the disk an operation for each request of a light producer.
+func (r *run) isNegligible(limits bounds) bool {
+	const fraction = 8
+	return r.unwritten < min(limits.early/fraction/int64(r.account.runs.Len()), limits.Step)
+}
+
 // offer queues the run for an early write, unless its log is about to be written anyway.
 func (r *run) offer(limits bounds) {
-	if r.unwritten == 0 || r.partition.writing || !r.partition.log.WritesEarly() {
+	if r.unwritten == 0 || r.isNegligible(limits) || r.partition.writing || !r.partition.log.WritesEarly() {
 		return
 	}
 	if r.inToWrite == nil {
