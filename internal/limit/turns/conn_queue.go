@@ -17,6 +17,10 @@ const (
 	// A request may take only this fraction of the overdraft that is left, which keeps the rest for
 	// smaller ones.
 	overdraftDivisor = 4
+
+	// Only a turn that is this many times shorter than the average overtakes others. The times of equal
+	// requests vary, and ordering by that noise would only make some of them wait for several rounds.
+	overtakeRatio = 4
 )
 
 // Flow is what one connection has used of its tenant's bytes. Its zero value is a new connection.
@@ -30,7 +34,7 @@ type Flow struct {
 //
 // Short turns overtake long ones, or a heartbeat would wait for a large request of each of the tenant's
 // producers. A connection is due after the time that those before it need, or would need if their turns
-// were as short as its own. Nobody who arrives after that overtakes it, so long turns do not starve.
+// were overtakeRatio times its own. Nobody who arrives after that overtakes it, so long turns do not starve.
 //
 // A connection has only one place in the queue, so that order alone would give it about one request per
 // round, however small. A clock therefore tells what a connection that always waits has been given:
@@ -41,7 +45,7 @@ type Flow struct {
 // Debt and credit need a Flow. The CPU keeps none, since one of its turns serves many small requests.
 type connQueue struct {
 	waiting   []*Conn       // by descending Conn.due, so the next one is last
-	backlog   time.Duration // their cost
+	backlog   time.Duration // their usual cost
 	served    time.Duration // the cost of all earlier turns
 	clock     time.Duration
 	overdraft time.Duration // the cost of what has passed since the last turn
@@ -95,11 +99,11 @@ func (q *connQueue) push(conn *Conn) {
 	start := q.start(conn.flow)
 	debt := max(start-q.clock, 0)
 	others := time.Duration(q.len())
-	conn.due = q.served + min(q.backlog, conn.cost*others) + debt*others
+	conn.due = q.served + min(q.backlog, overtakeRatio*conn.usualCost()*others) + debt*others
 	// Credit pays for this request, and the rest is lost. A thousand connections that had saved up
 	// before the tenant got busy would otherwise make one round last for a thousand megabytes.
 	conn.end = max(start+conn.cost, q.clock)
-	q.backlog += conn.cost
+	q.backlog += conn.usualCost()
 	at := sort.Search(q.len(), func(i int) bool { return q.waiting[i].due <= conn.due })
 	q.waiting = slices.Insert(q.waiting, at, conn)
 }
@@ -110,7 +114,7 @@ func (q *connQueue) peek() *Conn { return q.waiting[q.len()-1] }
 func (q *connQueue) pop() *Conn {
 	conn := q.peek()
 	q.waiting = slices.Delete(q.waiting, q.len()-1, q.len())
-	q.backlog -= conn.cost
+	q.backlog -= conn.usualCost()
 	q.served += conn.cost
 	q.serve(conn.flow, conn.cost, conn.end)
 	return conn
@@ -118,5 +122,5 @@ func (q *connQueue) pop() *Conn {
 
 func (q *connQueue) remove(conn *Conn) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(other *Conn) bool { return other == conn })
-	q.backlog -= conn.cost
+	q.backlog -= conn.usualCost()
 }

@@ -85,12 +85,24 @@ type Conn struct {
 	account *account
 	work    atomic.Int64  // nanoseconds since the last Take
 	cost    time.Duration // of the last turn; charged for the next one, whose cost is not known yet
+	excess  time.Duration // by which cost exceeds that of the turn before
 	wake    chan struct{} // made for the first wait
 
 	// While it waits in a connQueue.
 	flow *Flow         // may be nil
 	due  time.Duration // on the scale of connQueue.served
 	end  time.Duration // Flow.usedTo after this turn
+}
+
+// usualCost is the shorter of the last two turns. A single long one has often been preempted. It is
+// charged, but does not send its connection to the end of a longer queue.
+func (conn *Conn) usualCost() time.Duration { return conn.cost - conn.excess }
+
+// endTurn takes the work since the last call as the cost of a turn.
+func (conn *Conn) endTurn() {
+	cost := min(time.Duration(conn.work.Swap(0)), maxCost)
+	conn.excess = max(cost-conn.cost, 0)
+	conn.cost = cost
 }
 
 // AddWork counts time that was spent on the connection.
@@ -133,7 +145,7 @@ func (c *CPU) Assign(conn *Conn, to Tenant) {
 // Take returns when the connection may run for a Slice, and reports whether connections take turns
 // now. busy says that it has not waited since its last turn.
 func (c *CPU) Take(conn *Conn, now time.Time, busy bool) bool {
-	conn.cost = min(time.Duration(conn.work.Swap(0)), maxCost)
+	conn.endTurn()
 	if conn.account == nil || !c.several.Load() {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -148,6 +149,38 @@ func TestNoConnectionWaitsForMoreThanTwoRounds(t *testing.T) {
 				t.Fatalf("seed %d: a turn of %v still waits", seed, conn.cost)
 			}
 		}
+	}
+}
+
+// One turn in fifty is preempted, and seems a hundred times as long.
+func TestEqualConnectionsWaitEquallyDespiteNoise(t *testing.T) {
+	const conns = 1000
+	random := rand.New(rand.NewPCG(1, 0))
+	var q connQueue
+	request := func(conn *Conn) {
+		conn.AddWork(time.Duration(20+random.IntN(20)) * time.Microsecond)
+		if random.IntN(50) == 0 {
+			conn.AddWork(3 * time.Millisecond)
+		}
+		conn.endTurn()
+		q.push(conn)
+	}
+	for range conns {
+		request(new(Conn))
+	}
+	lastTurn := map[*Conn]int{}
+	var waits []int
+	for turn := range 30 * conns {
+		conn := q.pop()
+		if turn >= 10*conns {
+			waits = append(waits, turn-lastTurn[conn])
+		}
+		lastTurn[conn] = turn
+		request(conn)
+	}
+	slices.Sort(waits)
+	if p99 := waits[len(waits)*99/100]; p99 > conns*5/4 {
+		t.Errorf("the p99 of the waits is %d turns, want at most a quarter above the round of %d", p99, conns)
 	}
 }
 
