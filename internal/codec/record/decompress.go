@@ -68,7 +68,7 @@ func Decompress(c Codec, src []byte, limit int) ([]byte, error) {
 		return src, nil
 	}
 	var out []byte
-	err := withDecoder(nil, limit, func(d *decoder) error {
+	err := withDecoder(nil, len(src), limit, func(d *decoder) error {
 		d.open(c, src)
 		for out = out[:0]; ; {
 			chunk, err := d.next()

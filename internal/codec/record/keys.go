@@ -42,7 +42,7 @@ func (b Batch) scanKeys(maxWindow int, use func(*keyScanner) error) error {
 		return use(&keyScanner{scanner: scanner{chunk: b[HeaderSize:]}})
 	}
 	maxWindow = (&Limits{MaxWindow: maxWindow}).maxWindow()
-	return withDecoder(nil, maxWindow, func(d *decoder) error {
+	return withDecoder(nil, len(b), maxWindow, func(d *decoder) error {
 		d.open(b.Codec(), b[HeaderSize:])
 		return use(&keyScanner{scanner: scanner{more: d}, maxHead: maxWindow})
 	})

@@ -100,7 +100,7 @@ func (v *validator) recompress() (Batch, error) {
 // as the result exceeds limit bytes. Of a result above keep bytes, it returns only the size.
 func (v *validator) convert(capacity, keep, limit int) (out Batch, size int, err error) {
 	header := append(make([]byte, 0, capacity), v.batch[:HeaderSize]...)
-	err = withDecoder(v.Waiter, v.maxWindow(), func(d *decoder) error {
+	err = withDecoder(v.Waiter, len(v.batch), v.maxWindow(), func(d *decoder) error {
 		buffer := &limitedBuffer{bytes: header, size: HeaderSize, keep: keep, limit: limit}
 		converted, err := buffer.compress(v.Codec, func(w io.Writer) error {
 			d.tee = w

@@ -83,7 +83,7 @@ func (b Batch) Times() iter.Seq2[Time, error] {
 		case b.Codec() == None:
 			err = scan(scanner{chunk: b[HeaderSize:]})
 		default:
-			err = withDecoder(nil, maxDecompressed, func(d *decoder) error {
+			err = withDecoder(nil, len(b), maxDecompressed, func(d *decoder) error {
 				d.open(b.Codec(), b[HeaderSize:])
 				return scan(scanner{more: d})
 			})

@@ -39,3 +39,27 @@ func TestSlotsServeTenantsInTurn(t *testing.T) {
 		}
 	})
 }
+
+func TestSmallBatchDoesNotWaitForLargeOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		decode := func(w *testWaiter, size int) {
+			_ = withDecoder(w, size, pooledWindow, func(*decoder) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+		}
+		for range pooledSlots.Free() {
+			go decode(&testWaiter{tenant: 'a'}, 1<<20)
+		}
+		synctest.Wait()
+		large, small, second := &testWaiter{tenant: 'a'}, &testWaiter{tenant: 'a'}, &testWaiter{tenant: 'a'}
+		go decode(large, smallBatch+1)
+		go decode(small, smallBatch)
+		synctest.Wait()
+		go decode(second, smallBatch)
+		time.Sleep(time.Minute)
+		if large.waited != time.Second || small.waited != 0 || second.waited != time.Second {
+			t.Errorf("the large batch waited %v, and the small ones %v and %v, want 1s, 0s and 1s", large.waited, small.waited, second.waited)
+		}
+	})
+}

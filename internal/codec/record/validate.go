@@ -82,7 +82,7 @@ func Validate(records []byte, l Limits) (Batch, []RecordError, error) {
 	case b.Codec() == None:
 		err = v.checkRecords(scanner{chunk: b[HeaderSize:]})
 	case l.ValidateCompressed || l.Compacted || b.hasGaps() || !l.plausibleTimestamps(b):
-		err = withDecoder(l.Waiter, l.maxWindow(), v.checkDecompressed)
+		err = withDecoder(l.Waiter, len(b), l.maxWindow(), v.checkDecompressed)
 	default:
 		return b, nil, nil
 	}
