@@ -102,7 +102,7 @@ func (c *conn) readHead(session Session) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c.awaitRequestTurn()
+	c.awaitRequestTurn(size, head)
 	mute, err := session.Admit(size, head)
 	if err != nil {
 		return 0, &frameError{err}

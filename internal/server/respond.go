@@ -13,7 +13,8 @@ import (
 func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 	c.serving.Store(true)
 	defer c.serving.Store(false)
-	if !isProduce(bytes) {
+	produce := isProduce(bytes)
+	if !produce {
 		if err := c.pipeline.flush(); err != nil {
 			f.free()
 			return err
@@ -29,6 +30,9 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 		return err
 	}
 	c.turn.AddWork(resp.Work)
+	if produce {
+		c.server.largeWork.observe(len(bytes), resp.Work, c.request.Received)
+	}
 	if !c.server.options.NoTurns {
 		c.server.cpu.Assign(&c.turn, session.Tenant())
 	}
@@ -60,7 +64,8 @@ func (c *conn) serve(session Session) (resp Response, err error) {
 	c.startSliceIfWaited(now)
 	c.request.Read = min(now.Sub(c.lastActive), c.work)
 	c.work = 0
-	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
+	slice := c.server.largeWork.slice(requestSlice, len(c.request.Frame), c.request.Frame, now)
+	c.request.Received = c.yield(now, slice) // time spent yielding is not charged to the request
 	return session.Serve(c.requestContext(), &c.request)
 }
 

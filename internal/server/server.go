@@ -49,6 +49,7 @@ type Server struct {
 	hangups  *hangupPoller  // nil without epoll
 
 	ids            atomic.Uint64
+	largeWork      largeWork
 	smallPipelined atomic.Int64 // bytes of the responses that wait beyond Options.MaxPipelined
 	leftOver       atomic.Int64 // muted connections that outlive their client; see awaitOneWay
 	maxConns       int          // effective limit from max.connections, memory and file descriptors

@@ -145,7 +145,7 @@ func TestWaitForARequestsTurnIsNotCharged(t *testing.T) {
 	onSaturatedCPU(t, func(t *testing.T, c *conn) {
 		start := time.Now()
 		c.lastActive = start
-		c.awaitRequestTurn()
+		c.awaitRequestTurn(0, nil)
 		if waited, read := time.Since(start), time.Since(c.lastActive); waited != turnWait || read != 0 {
 			t.Errorf("waited %v, of which %v count as reading; want %v and none", waited, read, turnWait)
 		}

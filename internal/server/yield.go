@@ -2,6 +2,7 @@ package server
 
 import (
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -18,6 +19,40 @@ const (
 
 // writeSlice is the length of a turn inside a response.
 const writeSlice = 2 * turns.Slice
+
+// largeWork is how long the server has recently taken for a Produce request above smallFrame.
+//
+// Such a request is not interrupted. Beside connections whose requests take milliseconds, one that
+// gave way after each few small requests would get a few per round, and fall behind. Small Produce
+// requests may therefore follow each other for as long as a large one takes. That delays other
+// connections no more than the large ones do.
+type largeWork struct {
+	average atomic.Int64 // moving, in nanoseconds; a lost update does no harm
+	at      atomic.Int64 // Unix nanoseconds
+}
+
+const (
+	largeWorkValid   = time.Second
+	largeWorkSamples = 8
+	maxLargeWork     = 5 * time.Millisecond // a longer request has usually been preempted
+)
+
+func (w *largeWork) observe(size int, work time.Duration, now time.Time) {
+	if size <= smallFrame {
+		return
+	}
+	average := w.average.Load()
+	w.average.Store(average + (int64(min(work, maxLargeWork))-average)/largeWorkSamples)
+	w.at.Store(now.UnixNano())
+}
+
+// slice returns how long a connection may have run when it begins a request that starts with head.
+func (w *largeWork) slice(usual time.Duration, size int, head []byte, now time.Time) time.Duration {
+	if size > smallFrame || !isProduce(head) || now.UnixNano()-w.at.Load() > int64(largeWorkValid) {
+		return usual
+	}
+	return max(usual, time.Duration(w.average.Load()))
+}
 
 // startSliceIfWaited starts a new time slice if the connection has waited since its last
 // request. Otherwise the wait would count as running, and it would yield at once.
@@ -55,9 +90,9 @@ func (s *Server) shareCPU() (stop func()) {
 }
 
 // awaitRequestTurn is called when a request begins to arrive, so that it waits without memory.
-func (c *conn) awaitRequestTurn() {
+func (c *conn) awaitRequestTurn(size int, head []byte) {
 	now := time.Now()
-	if now.Sub(c.turnStart) < turns.Slice {
+	if now.Sub(c.turnStart) < c.server.largeWork.slice(turns.Slice, size, head, now) {
 		return
 	}
 	waited := c.takeTurn(now, now.Sub(c.lastActive) < requestSlice)

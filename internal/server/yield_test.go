@@ -62,6 +62,47 @@ func TestBusyConnectionYields(t *testing.T) {
 	}
 }
 
+func TestSmallProduceRequestsRunAsLongAsALargeOne(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const many = 200
+	var served, went, most atomic.Int64
+	r := prepare(t, testOptions(), &handler{serve: func(_ context.Context, r *Request) (Response, error) {
+		most.Store(max(most.Load(), served.Add(1)-went.Load()))
+		go went.Add(1)
+		for begun := time.Now(); time.Since(begun) < requestSlice/5; {
+		}
+		return reply(r.Frame), nil
+	}}, zap.NewNop())
+	for range 50 {
+		r.largeWork.observe(1<<20, time.Second, time.Now().Add(time.Hour))
+	}
+	r.serveConn(t, func(nc net.Conn) net.Conn { return &nonBlockingConn{nc, many, produceFrame("small")} })
+	eventually(t, "all are served", func() bool { return served.Load() == many && went.Load() == many })
+	if got := most.Load(); got <= 6 {
+		t.Errorf("at most %d requests were served in a row, want more than fit in the usual slice", got)
+	}
+}
+
+func TestOnlySmallProduceRequestsGetALongerSlice(t *testing.T) {
+	var w largeWork
+	now := time.Now()
+	for range 200 {
+		w.observe(1<<20, time.Millisecond, now)
+		w.observe(smallFrame, time.Microsecond, now)
+	}
+	produce, fetch := []byte{0, 0}, []byte{0, 1}
+	for name, tt := range map[string]struct{ got, want time.Duration }{
+		"a small one":     {w.slice(requestSlice, smallFrame, produce, now), time.Millisecond},
+		"a large one":     {w.slice(requestSlice, smallFrame+1, produce, now), requestSlice},
+		"another request": {w.slice(requestSlice, 100, fetch, now), requestSlice},
+		"later":           {w.slice(requestSlice, 100, produce, now.Add(2*largeWorkValid)), requestSlice},
+	} {
+		if tt.got.Round(time.Microsecond) != tt.want {
+			t.Errorf("%s: got %v, want %v", name, tt.got, tt.want)
+		}
+	}
+}
+
 func TestYieldStartsNewSlice(t *testing.T) {
 	began := time.Now().Add(-time.Hour)
 	c := conn{sliceStart: began}
