@@ -95,6 +95,21 @@ func (q *connQueue) pass(flow *Flow, cost time.Duration) bool {
 	return true
 }
 
+// repay advances the clock for work that was admitted earlier, and wakes the connections that may then
+// pass. They take at most an eighth of it, so the tenant still gets room soon.
+func (q *connQueue) repay(cost time.Duration) {
+	q.clock += cost / time.Duration(q.len()+1)
+	q.overdraft = max(q.overdraft-cost/8, 0)
+	q.waiting = slices.DeleteFunc(q.waiting, func(conn *Conn) bool {
+		if !q.pass(conn.flow, conn.cost) {
+			return false
+		}
+		q.backlog -= conn.usualCost()
+		close(conn.wake)
+		return true
+	})
+}
+
 func (q *connQueue) push(conn *Conn) {
 	start := q.start(conn.flow)
 	debt := max(start-q.clock, 0)

@@ -14,7 +14,7 @@ func newTicket(flow *Flow, bytes int64) Ticket {
 	return Ticket{&Conn{flow: flow, cost: costOf(bytes), wake: make(chan struct{})}}
 }
 
-// Turn is closed when Next has reached the request.
+// Turn is closed when the request may go.
 func (t Ticket) Turn() <-chan struct{} { return t.conn.wake }
 
 // Bytes returns the size of the request.
@@ -42,9 +42,13 @@ func (q *FlowQueue) Len() int { return q.queue.len() }
 func (q *FlowQueue) Charge(flow *Flow, bytes int64) { q.queue.charge(flow, costOf(bytes)) }
 
 // Pass reports whether a request may go although the tenant has no room, and if so counts it. That is
-// true of a connection that uses less than those that wait. Until the next call of Charge or Next, at
-// most 1 MiB passes.
+// true of a connection that uses less than those that wait. Until the next call of Charge, Next or
+// Repay, at most 1 MiB passes.
 func (q *FlowQueue) Pass(flow *Flow, bytes int64) bool { return q.queue.pass(flow, costOf(bytes)) }
+
+// Repay tells of progress that leaves the tenant far from having room. It earns credit as turns would,
+// and requests that can then pass have their turn.
+func (q *FlowQueue) Repay(bytes int64) { q.queue.repay(costOf(bytes)) }
 
 // Push makes a request wait.
 func (q *FlowQueue) Push(flow *Flow, bytes int64) Ticket {

@@ -139,6 +139,15 @@ func (b *Backlog) admitWaiting(a *account, limits bounds) {
 	}
 }
 
+// repayExcess keeps the light connections of a going while the disk writes what a has far beyond its
+// limit. That can take many seconds, after a burst on many connections or when the disk slows down.
+// The caller holds mu.
+func (b *Backlog) repayExcess(a *account, written int64) {
+	if a.unwritten >= b.bounds().unwritten*3/2 {
+		a.waiting.Repay(written)
+	}
+}
+
 // leave gives up the place or the reservation of a request. After its turn, it may be called repeatedly.
 func (b *Backlog) leave(a *account, ticket turns.Ticket) {
 	b.mu.Lock()

@@ -122,6 +122,30 @@ func TestWhatEndsAWait(t *testing.T) {
 	}
 }
 
+func TestOnlyLightConnectionsGoOnWhileAnExcessIsWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBacklog(fixedDisk{20e6, 1})
+		l := newLog(b).append(ads, 200e6)
+		var heavy, light turns.Flow
+		large, leave := b.Admit(ads, &heavy, 1e6)
+		defer leave()
+		small, done := b.Admit(ads, &light, 300)
+		if isClosed(small) {
+			t.Error("a new connection has passed")
+		}
+		for left := int64(200e6); left > 20e6; left -= step {
+			l.Written(ads.Whole(), left-step)
+			if !isClosed(small) || isClosed(large) {
+				t.Fatalf("at %d bytes: got turns %t and %t, want only the small request's", left, isClosed(small), isClosed(large))
+			}
+			if turn, _ := b.Admit(ads, &light, 3000); turn != nil {
+				t.Fatalf("at %d bytes: the light connection waits", left)
+			}
+		}
+		done()
+	})
+}
+
 func isClosed(turn <-chan struct{}) bool {
 	select {
 	case <-turn:

@@ -122,6 +122,7 @@ func (p *Partition) Written(payer turns.Tenant, left int64) {
 			if n := min(written, r.unwritten); n > 0 && (r.tenant() == payer) == ofPayer {
 				written -= n
 				r.addUnwritten(-n)
+				p.backlog.repayExcess(r.account, n)
 				p.backlog.advance(r.account)
 			}
 		}
