@@ -100,14 +100,14 @@ config:
 - ports: [{port: 9404, protocol: TCP}]
   from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
 - ports: [{port: 9095, protocol: TCP}]
-  from: [` + brokerPods + `]`)
+  from: [`+brokerPods+`]`)
 }
 
 const brokerPods = "{podSelector: {matchLabels: {app.kubernetes.io/name: kaasd, app.kubernetes.io/instance: kaasd}}}"
 
 func (c *cluster) testNetworkPolicy(t *testing.T) {
 	r := c.install(t, "closed", "--set", "networkPolicy.enabled=true,networkPolicy.kafkaFrom[0].ipBlock.cidr=192.0.2.0/24")
-	r.wantIngress("kaasd", "- {ports: [{port: 9092, protocol: TCP}], from: [{ipBlock: {cidr: 192.0.2.0/24}}, " + brokerPods + "]}")
+	r.wantIngress("kaasd", "- {ports: [{port: 9092, protocol: TCP}], from: [{ipBlock: {cidr: 192.0.2.0/24}}, "+brokerPods+"]}")
 }
 
 // wantIngress checks the rules that the API server has stored. No network plugin enforces them here.
