@@ -41,6 +41,7 @@ var whileCopying = map[string]string{
 func (c *Copy) inheritedConfigs(ctx context.Context, t *Topic) (defaults map[string]string, err error) {
 	t.previous, err = c.Target.TopicConfigs(ctx, t.Target)
 	t.unfinished = isCopying(t.previous)
+	t.keptMore = t.unfinished && client.FindConfig(t.previous, "retention.ms").Value == unbounded
 	// A config's synonyms omit log.retention.hours, so only a new topic shows the defaults.
 	probe := client.Topic{Name: t.Target + "-defaults", Partitions: 1, Replicas: -1}
 	ofNewTopic, _ := c.Target.ValidateTopic(ctx, probe, nil) // a permission or a limit can prevent it
@@ -58,7 +59,26 @@ func (c *Copy) inheritedConfigs(ctx context.Context, t *Topic) (defaults map[str
 func isCopying(configs []client.TopicConfig) bool {
 	return !slices.ContainsFunc(configs, func(config client.TopicConfig) bool {
 		want, ok := whileCopying[config.Key]
-		return ok && config.Value != want
+		isMarked := config.Key == "retention.ms" && config.Value == unbounded // see markLongerRetention
+		return ok && config.Value != want && !isMarked
+	})
+}
+
+// markLongerRetention spells "no limit" another way during the copy of a topic that is to keep more
+// than its source. whileCopying hides the topic's retention, so after an interruption nothing else
+// tells a forgotten --config from an unchanged retention.
+func (c *Copy) markLongerRetention(t *Topic) {
+	keepsMore := len(t.targetCleanup.configsShortenedBy(t.sourceCleanup)) > 0
+	if keepsMore && c.setsRetention() && t.during["retention.ms"] != nil {
+		t.during["retention.ms"] = new(unbounded)
+	}
+}
+
+// setsRetention reports whether --config or --delete-config decides how long records stay.
+func (c *Copy) setsRetention() bool {
+	return slices.ContainsFunc([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, func(key string) bool {
+		_, given := c.Configs[key]
+		return given
 	})
 }
 

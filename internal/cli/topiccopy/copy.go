@@ -61,6 +61,7 @@ type Topic struct {
 	partitions    []*partition
 
 	unfinished      bool // the target had the configs of whileCopying
+	keptMore        bool // that unfinished run gave it a longer retention than its source has
 	queue           bool // a share group has a position in the source
 	sourceCleanup   cleanup
 	previousCleanup cleanup // of the target, before the run

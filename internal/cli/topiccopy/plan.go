@@ -159,6 +159,7 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 	t.sourceCleanup = cleanupOf(func(key string) string {
 		return cmp.Or(client.FindConfig(d.Configs, key).Value, defaults[key]) // a backup lacks its broker's defaults
 	})
+	c.markLongerRetention(t)
 	return c.checkRetention(ctx, t)
 }
 

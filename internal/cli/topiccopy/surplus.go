@@ -100,6 +100,10 @@ func (c *Copy) checkShortenedRetention(ctx context.Context) error {
 		case err != nil:
 			return err
 		case p == nil:
+		case c.forgetsRetention(t):
+			errs = append(errs, fmt.Errorf("an interrupted run gave topic %s a longer retention than this one would, and %s has records that "+
+				"the source has deleted (%s that run's --config, such as --config %s, or pass --allow-expired)",
+				t.Target, p.target, c.keepWith(t), strings.Join(kept, " --config ")))
 		case t.unfinished:
 			// An unfinished run has replaced the topic's retention, which may well be unchanged.
 			c.Notef("warning: %s has records that the source has deleted, and its retention applies to them after this run "+
@@ -112,10 +116,14 @@ func (c *Copy) checkShortenedRetention(ctx context.Context) error {
 	return exit.Join(exit.Failed, errs)
 }
 
+// forgetsRetention reports whether the run leaves out the flags with which an unfinished one kept more than the source.
+func (c *Copy) forgetsRetention(t *Topic) bool { return t.keptMore && !c.setsRetention() }
+
 // firstWithOwnRecords returns a partition whose target has records that the source lacks, or nil.
 func (c *Copy) firstWithOwnRecords(ctx context.Context, t *Topic) (*partition, error) {
 	// A target that compacts would drop the replaced records anyway.
-	keepsReplaced := t.sourceCleanup.compacts && !t.previousCleanup.compacts && !t.unfinished
+	wasUncompacted := !t.previousCleanup.compacts && (!t.unfinished || c.forgetsRetention(t))
+	keepsReplaced := t.sourceCleanup.compacts && wasUncompacted
 	for _, p := range t.partitions[:t.existing] {
 		if keepsReplaced && c.KeepOffsets && !p.surplus.exists() {
 			if err := c.findReplaced(ctx, p); err != nil {

@@ -130,6 +130,41 @@ func TestRetentionOfRecordsThatOnlyTheCopyHas(t *testing.T) {
 	}
 }
 
+func TestInterruptedRunDoesNotForgetALongerRetention(t *testing.T) {
+	s := newLogSite(t)
+	for name, tt := range map[string]struct{ key, value, source, second string }{
+		"for-ever": {"retention.ms", "-1", "", "1 1:a=2 2:b=1 3"},
+		"longer":   {"retention.ms", "6048000000", "", "1 1:a=2 2:b=1 3"},
+		"changes":  {"cleanup.policy", "delete", table, "0 1:a=2 2:b=1 3"},
+	} {
+		for _, keep := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, keep), func(t *testing.T) {
+				s.t = t
+				s.To = fmt.Sprint(name, keep)
+				s.KeepOffsets = keep
+				flags := client.Configs{tt.key: &tt.value}
+				s.Configs = flags
+				s.setSource("0 0:a=1 1:a=2 2", strings.Fields(tt.source)...)
+				s.ok(s.plan().copyTopics(t.Context()))
+				s.setSource(tt.second, strings.Fields(tt.source)...)
+
+				s.Configs = nil
+				s.wantNoPlan("keep them with that run's --config, such as --config " + tt.key)
+				s.Configs = flags
+				s.copy()
+				s.wantTarget("0 0:a=1 1:a=2 2:b=1 3")
+				configs := must(s.Target.TopicConfigs(t.Context(), s.To))
+				if got := client.FindConfig(configs, tt.key).Value; got != tt.value {
+					t.Errorf("got %s=%s, want %s", tt.key, got, tt.value)
+				}
+				if client.FindConfig(configs, "retention.ms").Value == unbounded {
+					t.Error("the finished copy still has the retention.ms of an unfinished one")
+				}
+			})
+		}
+	}
+}
+
 func TestRestoreIntoATrimmedTopic(t *testing.T) {
 	s := newLogSite(t)
 	s.KeepOffsets = true
