@@ -321,6 +321,8 @@ func editCredentials(path string, create bool, edit func(*credstore.Document) er
 		return fmt.Errorf("%s: %w", path, err)
 	case errors.As(err, &pathErr) && errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s: no such directory (create it, or select another path with --file)", pathErr.Path)
+	case pathErr != nil && textfile.RootlessAdvice(err) != "":
+		return fmt.Errorf("%s: %w (%s)", pathErr.Path, pathErr.Err, textfile.RootlessAdvice(err))
 	case pathErr != nil:
 		return fmt.Errorf("%s: %w", pathErr.Path, pathErr.Err)
 	}

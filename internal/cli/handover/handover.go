@@ -126,7 +126,8 @@ func requireAbsent(path string) error {
 }
 
 func cannotWrite(err error) error {
-	return fmt.Errorf("cannot write the client file: %w (name another with --client-properties, or - for stdout)", err)
+	advice := cmp.Or(textfile.RootlessAdvice(err), "name another with --client-properties, or - for stdout")
+	return fmt.Errorf("cannot write the client file: %w (%s)", err, advice)
 }
 
 // Begin saves the login under a temporary name.

@@ -103,5 +103,5 @@ docker rm -f -t 0 tls
 		t.Fatalf("%v\n%s", err, output)
 	}
 	t.Logf("%s", output)
-	expect(t, string(output), "rootless=true", "cannot write the client file", "added alice", `user="alice"`, "backup complete")
+	expect(t, string(output), "rootless=true", "start the container with --user 0:0", "added alice", `user="alice"`, "backup complete")
 }
