@@ -1,4 +1,4 @@
-# Build the images with "make image image-sync" and push them to your registry.
+# Build the images with "make publish", which pushes them and a chart that names them to your registry.
 image:
   repository: kaasd
   tag: latest
