@@ -98,10 +98,12 @@ func (q *connQueue) pass(flow *Flow, cost time.Duration) bool {
 // repay advances the clock for work that was admitted earlier, and wakes the connections that may then
 // pass. They take at most an eighth of it, so the tenant still gets room soon.
 func (q *connQueue) repay(cost time.Duration) {
-	q.clock += cost / time.Duration(q.len()+1)
+	part := cost / time.Duration(q.len()+1)
+	q.clock += part
 	q.overdraft = max(q.overdraft-cost/8, 0)
 	q.waiting = slices.DeleteFunc(q.waiting, func(conn *Conn) bool {
 		if !q.pass(conn.flow, conn.cost) {
+			conn.end += part // or its turn would not advance the clock
 			return false
 		}
 		q.backlog -= conn.usualCost()

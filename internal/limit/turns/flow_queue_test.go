@@ -105,6 +105,17 @@ func TestConnectionBelowItsEqualPartPasses(t *testing.T) {
 	}
 }
 
+func TestTurnsAfterARepaymentStillEarnCredit(t *testing.T) {
+	b := newBackfill(repeat(200, 1e6)...)
+	b.Repay(200e6)
+	var light Flow
+	b.Pass(&light, 1)
+	b.run(10e6)
+	if !b.Pass(&light, 40_000) {
+		t.Error("10 MB for 200 connections have not earned 40 kB")
+	}
+}
+
 func TestLargeRequestWaitsForOneRoundOfSmallOnes(t *testing.T) {
 	b := newBackfill(repeat(200, 16_000)...)
 	b.run(10e6)
