@@ -164,11 +164,13 @@ func (m *team) run(startBackfill func() (finish func() (records, size int64))) {
 	for _, acks := range []string{"all", "1", "0"} {
 		lights["acks="+acks] = m.startLibrdkafka("light", acks)
 	}
-	time.Sleep(10 * time.Second) // the broker measures the disk
+	// The broker measures the disk, and writes the 200 MB that 200 connections can send at once.
+	const settleSeconds = 20
+	time.Sleep(settleSeconds * time.Second)
 	before := m.backfilled()
 	var oldest float64
 	start := time.Now()
-	for range 4 * (m.seconds - 12) {
+	for range 4 * (m.seconds - settleSeconds - 2) {
 		time.Sleep(250 * time.Millisecond)
 		oldest = max(oldest, m.broker.Metrics(t)["kaasd_storage_oldest_unsynced_seconds"])
 	}
