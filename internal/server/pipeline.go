@@ -24,7 +24,7 @@ type pipeline struct {
 // add queues a response, blocking while the pipeline is full.
 func (p *pipeline) add(c *conn, d delivery) error {
 	limit := c.server.options.MaxPipelined
-	if n := p.len(); n >= limit && n < maxSmallPipelined && d.borrow(c.server) {
+	if n := p.len(); n >= limit && n < maxSmallPipelined && d.borrow(c.server, n-limit) {
 		limit = maxSmallPipelined
 	}
 	if err := p.wait(limit - 1); err != nil {
@@ -71,8 +71,10 @@ func (p *pipeline) len() int {
 
 func (p *pipeline) pending() bool { return p.len() > 0 }
 
-// borrow reports whether d is small, and has got memory to wait beyond Options.MaxPipelined.
-func (d *delivery) borrow(s *Server) bool {
+// borrow reports whether d is small, and has got memory to wait beyond Options.MaxPipelined,
+// where its connection has a number of earlier responses. Half as much as those take must stay free, so a
+// few long pipelines, or clients that do not read, leave memory for the light producers of all tenants.
+func (d *delivery) borrow(s *Server, earlier int) bool {
 	responseBytes := 0
 	if d.response.Payload != nil {
 		responseBytes = d.response.Payload.Size()
@@ -84,7 +86,8 @@ func (d *delivery) borrow(s *Server) bool {
 	if d.frame != nil && d.frame.buffer != nil {
 		bytes += int64(len(d.frame.buffer.Bytes))
 	}
-	if s.smallPipelined.Add(bytes) > s.options.RequestMemory/smallPipelinedFraction {
+	keepFree := int64(earlier) * bytes / 2
+	if s.smallPipelined.Add(bytes)+keepFree > s.options.RequestMemory/smallPipelinedFraction {
 		s.smallPipelined.Add(-bytes)
 		return false
 	}

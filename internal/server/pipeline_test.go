@@ -80,7 +80,7 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 
 func TestSmallResponsesGetALongPipelineWithinTheirMemory(t *testing.T) {
 	const each = 3 + sizeBytes + deliveryOverhead + smallFrame
-	for memory, want := range map[int64]int{64 << 20: maxSmallPipelined, 200 * each * smallPipelinedFraction: 5 + 200} {
+	for memory, want := range map[int64]int{64 << 20: maxSmallPipelined, 200 * each * smallPipelinedFraction: 5 + 200*2/3} {
 		h := newCommitHandler()
 		o := testOptions()
 		o.RequestMemory = memory
@@ -115,6 +115,39 @@ func TestSmallResponsesGetALongPipelineWithinTheirMemory(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLongPipelinesLeaveMemoryForAnotherConnection(t *testing.T) {
+	h := newCommitHandler()
+	o := testOptions()
+	o.RequestMemory = 64 << 20
+	bubble(t, o, h, func(t *testing.T, r *testServer) {
+		h.commit = make(chan error)
+		defer close(h.commit)
+		var senders []func(requests int)
+		for range 3 {
+			c := r.pipe()
+			c.send(produceFrame("first"))
+			h.commit <- nil
+			c.receive()
+			senders = append(senders, func(requests int) {
+				for range requests {
+					c.Write(produceFrame("small"))
+				}
+			})
+		}
+		for _, backfill := range senders[:2] {
+			go backfill(maxSmallPipelined)
+			synctest.Wait()
+		}
+		h.served.Store(0)
+		const light = 50
+		go senders[2](light)
+		synctest.Wait()
+		if got := h.served.Load(); got != light {
+			t.Errorf("got %d requests of the light producer served, want %d", got, light)
+		}
+	})
 }
 
 func TestOtherRequestsWaitForPipelinedResponses(t *testing.T) {
