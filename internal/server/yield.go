@@ -25,33 +25,38 @@ const writeSlice = 2 * turns.Slice
 // Such a request is not interrupted. Beside connections whose requests take milliseconds, one that
 // gave way after each few small requests would get a few per round, and fall behind. Small Produce
 // requests may therefore follow each other for as long as a large one takes. That delays other
-// connections no more than the large ones do.
+// connections no more than the large ones do, as long as those are frequent. A rare one must not
+// lengthen the turns of a flood of small requests, so its effect ends after largeWorkValid times its length.
 type largeWork struct {
 	average atomic.Int64 // moving, in nanoseconds; a lost update does no harm
-	at      atomic.Int64 // Unix nanoseconds
+	at      atomic.Int64 // when the last one ended, in Unix nanoseconds
 }
 
 const (
-	largeWorkValid   = time.Second
+	largeWorkValid   = 20
 	largeWorkSamples = 8
 	maxLargeWork     = 5 * time.Millisecond // a longer request has usually been preempted
 )
 
-func (w *largeWork) observe(size int, work time.Duration, now time.Time) {
+func (w *largeWork) observe(size int, work time.Duration, start time.Time) {
 	if size <= smallFrame {
 		return
 	}
 	average := w.average.Load()
 	w.average.Store(average + (int64(min(work, maxLargeWork))-average)/largeWorkSamples)
-	w.at.Store(now.UnixNano())
+	w.at.Store(start.Add(work).UnixNano())
 }
 
 // slice returns how long a connection may have run when it begins a request that starts with head.
 func (w *largeWork) slice(usual time.Duration, size int, head []byte, now time.Time) time.Duration {
-	if size > smallFrame || !isProduce(head) || now.UnixNano()-w.at.Load() > int64(largeWorkValid) {
+	if size > smallFrame || !isProduce(head) {
 		return usual
 	}
-	return max(usual, time.Duration(w.average.Load()))
+	average := w.average.Load()
+	if now.UnixNano()-w.at.Load() > largeWorkValid*average {
+		return usual
+	}
+	return max(usual, time.Duration(average))
 }
 
 // startSliceIfWaited starts a new time slice if the connection has waited since its last

@@ -95,7 +95,8 @@ func TestOnlySmallProduceRequestsGetALongerSlice(t *testing.T) {
 		"a small one":     {w.slice(requestSlice, smallFrame, produce, now), time.Millisecond},
 		"a large one":     {w.slice(requestSlice, smallFrame+1, produce, now), requestSlice},
 		"another request": {w.slice(requestSlice, 100, fetch, now), requestSlice},
-		"later":           {w.slice(requestSlice, 100, produce, now.Add(2*largeWorkValid)), requestSlice},
+		"soon after":      {w.slice(requestSlice, 100, produce, now.Add(10*time.Millisecond)), time.Millisecond},
+		"if they are few": {w.slice(requestSlice, 100, produce, now.Add(50*time.Millisecond)), requestSlice},
 	} {
 		if tt.got.Round(time.Microsecond) != tt.want {
 			t.Errorf("%s: got %v, want %v", name, tt.got, tt.want)
