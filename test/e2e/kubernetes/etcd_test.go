@@ -60,6 +60,8 @@ func (c *cluster) testBundledEtcd(t *testing.T) {
 	fails("only one of the Secrets", upgrade...)
 	must(t, c.request(http.MethodPost, r.path("v1", "configmaps"), "metadata: {name: old-kaasd-etcd-formed}", nil))
 	fails("but no volumes", "install", "old", chart, "--namespace", r.namespace, "--values", values, "--no-hooks")
+	long := strings.Repeat("a", 42)
+	fails(long+`-kaasd" may have at most 47`, "template", long, chart, "--values", values)
 	for value, want := range map[string]string{
 		"cluster.etcd.endpoints={https://a.example}":            "only one of cluster.etcd.bundled and cluster.etcd.endpoints",
 		"cluster.enabled=false":                                 "require cluster.enabled",

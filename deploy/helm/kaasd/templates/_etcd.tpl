@@ -74,7 +74,7 @@ volumeMounts:
 {{- else if not (and $etcd.image $etcd.size) -}}
   {{- fail "cluster.etcd.bundled needs this chart's defaults (replace --reuse-values with --reset-then-reuse-values)" -}}
 {{- else if gt (include "kaasd.name" . | len) 47 -}}
-  {{- fail "with cluster.etcd.bundled, the release's name may have 47 characters (shorten it or set fullnameOverride)" -}}
+  {{- include "kaasd.name" . | printf "with cluster.etcd.bundled, the name %q may have at most 47 characters (shorten the release's name or set fullnameOverride)" | fail -}}
 {{- else if (.Values.listeners.etcd).service -}}
   {{- fail "listeners.etcd: with cluster.etcd.bundled, a listener with this name cannot have its own Service" -}}
 {{- end -}}
