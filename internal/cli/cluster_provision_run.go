@@ -82,7 +82,11 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 	}
 	a.printProvisioned("recovered", recovery.Result)
 	a.printLine("metadata as of %s", recovery.MetadataTime.UTC().Format(time.RFC3339))
-	a.note("start the brokers, then restart the transactional producers")
+	clients := "the transactional producers"
+	if recovery.FastCommits {
+		clients = "all producers and consumers"
+	}
+	a.note("start the brokers, then restart %s", clients)
 	return nil
 }
 

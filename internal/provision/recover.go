@@ -44,6 +44,9 @@ type Recovery struct {
 	Result
 	MetadataTime time.Time `json:"metadata_time"` // when the newest metadata was written to the bucket
 	Warnings     []string  `json:"warnings"`
+
+	// FastCommits means that the cluster has used them, so every client must restart. JSON has the warning.
+	FastCommits bool `json:"-"`
 }
 
 type recoverer struct {
@@ -96,6 +99,7 @@ func (r *recoverer) survey(ctx context.Context) error {
 	r.old = id
 	if id.Version >= registry.FastCommitVersion {
 		r.minVersion = registry.FastCommitVersion // a repeated run must warn too
+		r.report.FastCommits = true
 		r.warn("%s", fastCommitWarning)
 	}
 	if err := r.checkQuiet(ctx); err != nil {

@@ -88,6 +88,7 @@ func (f *fastOwners) recover() (values []string) {
 	report, err := Recover(f.t.Context(), Options{KV: f.kv, Bucket: f.bucket})
 	must(f.t, err)
 	equal(f.t, "the recovery warns of fast commits", slices.Contains(report.Warnings, fastCommitWarning), true)
+	equal(f.t, "the recovery reports fast commits", report.FastCommits, true)
 	id, err := registry.ReadBucketIdentity(f.t.Context(), f.bucket)
 	must(f.t, err)
 	equal(f.t, "version after the recovery", id.Version, registry.FastCommitVersion)

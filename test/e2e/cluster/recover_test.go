@@ -82,8 +82,10 @@ func (s *scenario) recoverEtcd() {
 		s.t.Fatalf("got %q and error %v, want success with progress", out, err)
 	}
 	s.t.Logf("%s", out)
-	if got, want := strings.Contains(string(out), "fast commits"), s.hasFastCommits(); got != want {
-		s.t.Errorf("warning about fast commits: got %t, want %t", got, want)
+	for _, text := range []string{"has used fast commits", "then restart all producers and consumers"} {
+		if got, want := strings.Contains(string(out), text), s.hasFastCommits(); got != want {
+			s.t.Errorf("the output has %q: got %t, want %t", text, got, want)
+		}
 	}
 	s.must(s.Start())
 }
