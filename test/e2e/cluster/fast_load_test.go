@@ -162,6 +162,7 @@ func TestFastCommitsRaiseNoAlertWhenQuiet(t *testing.T) {
 // etcd keeps up to ten minutes of history. It has the quota and memory that the guide asks for.
 func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	soak.Only(t)
+	t.Parallel()
 	const (
 		quota       = 4096 * mib
 		memoryLimit = 2048 * mib
