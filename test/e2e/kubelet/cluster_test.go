@@ -58,7 +58,8 @@ func TestBundledEtcd(t *testing.T) {
 	}
 	load.expectStored("the renewal")
 
-	s.Run("helm uninstall kaasd -n kafka --cascade=foreground --wait")
+	s.Run("helm uninstall kaasd -n kafka")
+	s.Run("kubectl -n kafka wait pod -l app.kubernetes.io/instance=kaasd --for delete --timeout 5m")
 	s.Run("helm install" + helmArgs + "--values values.yaml")
 	s.awaitBrokers()
 	load.expectStored("a new release")

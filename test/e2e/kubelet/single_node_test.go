@@ -61,12 +61,14 @@ func (s *site) backUp() {
 	metrics := s.Run("curl -s http://kaasd-headless.kafka.svc:9404/metrics")
 	s.expect(metrics, `kaasd_backup_last_success_timestamp_seconds{kind="uploaded"} 1`)
 
-	// A job waits for a running one, whose copy it would otherwise delete. /proc/locks marks a waiter with an arrow.
+	// A job waits for a running one, whose copy it would otherwise delete.
 	s.Run(`volume=$(kubectl -n kafka get pvc data-kaasd-0 -o 'jsonpath={.spec.volumeName}')
 		exec 9<"$(kubectl get pv "$volume" -o 'jsonpath={.spec.local.path}')/data.lock"
 		flock 9
 		kubectl -n kafka create job second --from cronjob/kaasd-backup
-		timeout 180 sh -c "until grep -q -- '-> FLOCK' /proc/locks; do sleep 1; done"
+		kubectl -n kafka wait job/second --for 'jsonpath={.status.ready}=1' --timeout 3m
+		sleep 5
+		test -z "$(kubectl -n kafka logs job/second 2>&1)"
 		flock --unlock 9
 		deploy/helm/backup/wait.sh kafka job/second`)
 	s.follow(backupGuide, ">logins.json")
