@@ -19,8 +19,10 @@ func (s *session) ownerWith(clientID string) tenant.Owner {
 
 // hold counts an authenticated connection for its tenant. The first call fails if the
 // tenant has its fair part of the connections. Later calls follow a change of client ID.
-func (s *session) hold() error {
-	owner := s.ownerWith(s.activity.ClientID)
+func (s *session) hold() error { return s.holdAs(s.activity.ClientID) }
+
+func (s *session) holdAs(clientID string) error {
+	owner := s.ownerWith(clientID)
 	if h := s.holding.Load(); h != nil {
 		if owner != s.heldBy {
 			s.heldBy = owner

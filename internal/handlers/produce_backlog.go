@@ -27,6 +27,10 @@ const maxHold = defaultUploadTimeout
 // stays unread meanwhile, so it holds no memory that others need.
 func (s *session) admitToStore(size int) server.Mute {
 	s.leaveBacklog() // the previous request is not served if its client has disconnected
+	if s.holding.Load() == nil {
+		// Without a tenant, a client that opens with Produce would get one request per connection for free.
+		s.holdErr = s.holdAs(s.admission.clientID)
+	}
 	var turn <-chan struct{}
 	if s.h.Backlog != nil && s.h.Cluster.Serving() {
 		turn, s.backlogDone = s.h.Backlog.AdmitProduce(s.Tenant(), &s.flow, size)

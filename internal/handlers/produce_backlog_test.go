@@ -5,20 +5,43 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/tenant"
 )
 
 // closedBacklog holds all requests until turn is closed.
 type closedBacklog struct {
 	turn chan struct{}
 	open int // requests that are not done
+	last turns.Tenant
 }
 
-func (b *closedBacklog) AdmitProduce(turns.Tenant, *turns.Flow, int) (<-chan struct{}, func()) {
+func (b *closedBacklog) AdmitProduce(writer turns.Tenant, _ *turns.Flow, _ int) (<-chan struct{}, func()) {
+	b.last = writer
 	b.open++
 	return b.turn, func() { b.open-- }
+}
+
+func TestFirstRequestOfAConnectionWaitsForItsTenant(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+	backlog := &closedBacklog{turn: make(chan struct{})}
+	r.Backlog = backlog
+	p := r.connect(plainListener)
+	p.clientID = "loader"
+	request := produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a"))
+	frame := p.frame(kafka.KeyProduce, 13, request)
+	mute, _ := p.session.Admit(len(frame), head(frame))
+	first := backlog.last
+	close(backlog.turn)
+	mute.Done()
+	p.send(kafka.KeyProduce, 13, request)
+	if want := p.session.Tenant(); first != want || want.ClientID == "" {
+		t.Errorf("the first request was admitted for %+v, want %+v with its client ID", first, want)
+	}
 }
 
 func TestHeldProducerKeepsItsGroupSession(t *testing.T) {

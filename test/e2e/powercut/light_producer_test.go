@@ -164,8 +164,7 @@ func (m *team) run(startBackfill func() (finish func() (records, size int64))) {
 	for _, acks := range []string{"all", "1", "0"} {
 		lights["acks="+acks] = m.startLibrdkafka("light", acks)
 	}
-	// The broker measures the disk, and writes the 200 MB that 200 connections can send at once.
-	const settleSeconds = 20
+	const settleSeconds = 10 // the broker measures the disk
 	time.Sleep(settleSeconds * time.Second)
 	before := m.backfilled()
 	var oldest float64

@@ -2,6 +2,7 @@ package backlog
 
 import (
 	"cmp"
+	"sync"
 	"time"
 
 	"kaasd/internal/limit/turns"
@@ -22,12 +23,16 @@ const (
 
 	// ReserveTime is how long a request keeps its reservation after its wait. A slow sender then loses it.
 	ReserveTime = 250 * time.Millisecond
+
+	// A request above instantBytes takes so long to read that those of other connections are admitted meanwhile.
+	instantBytes = 64 << 10
 )
 
 // bounds are the current limits of each account.
 type bounds struct {
 	turns.DiskSpeed
 	unwritten int64         // bytes from which its producers wait
+	burst     int64         // the same with the requests that are being read, which may be of slow senders
 	early     int64         // bytes from which even its small runs are written early
 	late      time.Duration // the age of a batch whose sync is late
 }
@@ -50,6 +55,7 @@ func (b *Backlog) bounds() bounds {
 			limits.early = min(each, among(assumedWriters)) / 2
 		}
 	}
+	limits.burst = 2 * max(int64(ofDisk), limits.unwritten)
 	return limits
 }
 
@@ -63,7 +69,8 @@ func (b *Backlog) LateAfter() time.Duration {
 
 // isAhead reports whether the tenant must wait for the disk.
 func (a *account) isAhead(limits bounds) bool {
-	if a.unwritten+a.reserved >= limits.unwritten {
+	expected := a.unwritten + a.reserved
+	if expected >= limits.unwritten || expected+a.arriving >= limits.burst {
 		return true
 	}
 	if a.unsynced < min(limits.unwritten, maxLateBytes) {
@@ -73,11 +80,11 @@ func (a *account) isAhead(limits bounds) bool {
 }
 
 // Admit decides when a Produce request of size bytes is read. Unless turn is nil, the request waits
-// until it is closed, and done must be called once, after its appends or to give up. flow belongs to
-// the request's connection.
+// until it is closed. Unless done is nil, it must be called once, after the request's appends or to
+// give up. flow belongs to the request's connection.
 //
-// Appends themselves never wait, so a tenant exceeds its bounds by the requests that were admitted
-// together, and by what its light connections may pass.
+// Appends themselves never wait, so requests that are admitted together can take a tenant to twice its
+// bound. What its light connections may pass comes on top.
 func (b *Backlog) Admit(writer turns.Tenant, flow *turns.Flow, size int) (turn <-chan struct{}, done func()) {
 	if b.o.Disk == nil || writer == (turns.Tenant{}) {
 		return nil, nil
@@ -85,12 +92,16 @@ func (b *Backlog) Admit(writer turns.Tenant, flow *turns.Flow, size int) (turn <
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a, full := b.accountOf(writer)
-	if a == nil {
+	if a == nil && size <= instantBytes {
 		return nil, nil
+	}
+	if a == nil {
+		a = &account{writer: writer}
+		b.accounts[writer] = a
 	}
 	if !full {
 		a.waiting.Charge(flow, int64(size))
-		return nil, nil
+		return nil, b.expect(a, int64(size))
 	}
 	if a.waiting.Pass(flow, int64(size)) {
 		return nil, nil
@@ -98,6 +109,26 @@ func (b *Backlog) Admit(writer turns.Tenant, flow *turns.Flow, size int) (turn <
 	ticket := a.waiting.Push(flow, int64(size))
 	b.advance(a) // the limits may have changed since its last append
 	return ticket.Turn(), func() { b.leave(a, ticket) }
+}
+
+// expect counts a large request that has not waited, until done is called or for ReserveTime. Otherwise
+// 200 connections that start together would all be admitted before the first append. The caller holds mu.
+func (b *Backlog) expect(a *account, size int64) (done func()) {
+	if size <= instantBytes {
+		return nil
+	}
+	a.arriving += size
+	arrived := sync.OnceFunc(func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		a.arriving -= size
+		b.advance(a)
+	})
+	expiry := time.AfterFunc(ReserveTime, arrived)
+	return func() {
+		expiry.Stop()
+		arrived()
+	}
 }
 
 // accountOf returns the account that admits a writer's requests, if any, and whether it has no room.

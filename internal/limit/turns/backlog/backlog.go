@@ -45,6 +45,7 @@ type account struct {
 
 	waiting  turns.FlowQueue
 	reserved int64 // bytes of the requests whose wait has just ended
+	arriving int64 // bytes of the large requests that are being read without a wait
 	held     bool  // a request has waited since the account was last below half of its limit
 }
 
@@ -62,7 +63,7 @@ func (b *Backlog) advance(a *account) {
 		stillBusy := a.held && a.writesAllEarly(limits)
 		b.setHeld(a, stillBusy || a.waiting.Len() > 0)
 	}
-	if a.runs.Len() == 0 && a.writes == 0 && a.waiting.Len() == 0 && a.reserved == 0 {
+	if a.runs.Len() == 0 && a.writes == 0 && a.waiting.Len() == 0 && a.reserved+a.arriving == 0 {
 		delete(b.accounts, a.writer)
 	}
 }

@@ -218,3 +218,41 @@ func TestSyncLeavesLaterBatches(t *testing.T) {
 		}
 	})
 }
+
+func TestConnectionsThatStartTogetherWait(t *testing.T) {
+	for name, end := range map[string]func(done func()){
+		"abandoned":    func(done func()) { done() },
+		"slow senders": func(func()) {},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBacklog(fixedDisk{20e6, 1})
+			var admitted, all []func()
+			var first <-chan struct{}
+			for range 200 {
+				turn, done := b.Admit(ads, new(turns.Flow), 1e6)
+				all = append(all, done)
+				if turn == nil {
+					admitted = append(admitted, done)
+				} else if first == nil {
+					first = turn
+				}
+			}
+			if len(admitted) != 20 || isClosed(first) || waits(b, shop) {
+				t.Fatalf("%s: %d requests of 1 MB are read at once, want one second of the disk, and no wait for others", name, len(admitted))
+			}
+			for _, done := range admitted {
+				end(done)
+			}
+			time.Sleep(ReserveTime + time.Millisecond)
+			if !isClosed(first) {
+				t.Errorf("%s: requests that never arrived still hold the others up", name)
+			}
+			for _, done := range all[len(admitted):] {
+				done()
+			}
+			if got := b.Stats(); got != (Stats{}) {
+				t.Errorf("%s: got %+v, want nothing left", name, got)
+			}
+		})
+	}
+}
