@@ -29,7 +29,7 @@ type Cluster struct {
 	Logs    []Log           `json:"logs"` // those that are not online come first
 
 	Differences []Difference `json:"differences,omitempty"`
-	FastCommits FastCommits  `json:"fast_commits"`
+	FastCommits FastCommits  `json:"fast_commits,omitzero"`
 }
 
 // FastCommits says whether the responding broker commits small batches through etcd.

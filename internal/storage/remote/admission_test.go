@@ -169,15 +169,17 @@ func TestLightProducerOfABusyTenantKeepsUp(t *testing.T) {
 		connections []int
 		maxWait     time.Duration
 		maxPUTs     float64
+		length      time.Duration
 	}{
-		"beside another tenant": {[]int{4, 4}, 600 * time.Millisecond, 45},
-		"alone":                 {[]int{30}, 2200 * time.Millisecond, 4}, // the buffers take 1.2 s to upload
+		"beside another tenant": {[]int{4, 4}, 600 * time.Millisecond, 45, 3 * time.Second},
+		// The buffers take 1.2 s to upload, and are committed together, so a short run would count them unevenly.
+		"alone": {[]int{30}, 2200 * time.Millisecond, 4, 12 * time.Second},
 	} {
 		simulate(t, func(c *cluster) {
 			c.options.Budgets.WAL = 2 * 24e6
 			r := neighborLoad{
 				link: 20e6, putTime: nearStore, connections: tt.connections, light: true,
-				window: minWindow, warmUp: 2 * time.Second, length: 3 * time.Second,
+				window: minWindow, warmUp: 2 * time.Second, length: tt.length,
 			}.run(c)
 			c.Logf("%s: %v", name, r)
 			if r.p99 > tt.maxWait || r.total < 17 || r.puts > tt.maxPUTs {
