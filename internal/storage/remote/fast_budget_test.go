@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
+	"kaasd/test/soak"
 )
 
 // budgetLoad is a number of topics of one tenant, each of which gets the same traffic.
@@ -19,6 +20,7 @@ type budgetLoad struct {
 }
 
 func TestQuietTopicKeepsItsCopies(t *testing.T) {
+	soak.NeverRaced(t)
 	const rate, seconds = 350_000, 20
 	for name, tc := range map[string]struct {
 		loads              []budgetLoad

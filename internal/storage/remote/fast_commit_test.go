@@ -552,6 +552,7 @@ func TestCopiesAreUploadedAfterTheSession(t *testing.T) {
 // TestPlainRecordsSurviveRandomFaults has no transactions, which would keep the bucket current.
 // Whatever was acknowledged or read must stay.
 func TestPlainRecordsSurviveRandomFaults(t *testing.T) {
+	soak.RacedInSoak(t)
 	for seed := range soak.Runs(6, 500) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(c *cluster) {
