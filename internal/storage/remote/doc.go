@@ -30,7 +30,7 @@
 //     that batch is committed.
 //  3. The high watermarks advance, and readers get the copies from memory.
 //  4. An object with copies is sealed after a second, or at the usual time once it holds a
-//     batch without a copy or somebody waits for it.
+//     batch without a copy, or Sync or a checkpoint waits for it.
 //  5. The transaction that moves the head past all objects of a value deletes the value.
 //
 // A log thus has two ends. Wait and readers use the high watermark. Sync and checkpoints use

@@ -51,7 +51,7 @@ type pending struct {
 	closed         bool  // it takes no more batches, even if its buffer has room
 	hasCopies      bool  // some of its batches may be committed before it is stored
 	opened, sealed time.Time
-	awaited        time.Time // since when somebody waits for it; zero while all batches have copies
+	awaited        time.Time // since when a caller waits for it; zero while all batches have copies
 
 	// The upload sets directory and blocks, and then stored under writer.mu.
 	directory wal.Directory
