@@ -2,6 +2,6 @@ apiVersion: v2
 name: kaasd
 description: Kafka-compatible broker built around client quotas
 type: application
-version: 0.6.0
-appVersion: "0.6.0"
+version: 0.7.0
+appVersion: "0.7.0"
 keywords: [kafka, quotas]
