@@ -105,6 +105,7 @@ type progressRun struct {
 	limits     progressLimits
 	requests   requestLimits
 	live       liveConsumers
+	consumers  int // with a backlog
 	largest    int // batch size
 	logs       []progressLog
 	start      time.Time
@@ -222,17 +223,17 @@ func (r *progressRun) timeFor(batches int) time.Duration {
 }
 
 func (r *progressRun) run() {
-	consumers := pickOne(r.random, 1, 2, 8, 12)
-	round := r.timeFor(consumers)
+	r.consumers = pickOne(r.random, 1, 2, 8, 12)
+	round := r.timeFor(r.consumers)
 	if r.limits.oneTopic > 0 {
 		round = time.Duration(float64(round) / r.limits.oneTopic)
 	}
 	if r.live.greedy > 0 {
 		round *= 2
 	}
-	r.t.Logf("%d consumers, a round of %v, and %+v", consumers, round, r.live)
+	r.t.Logf("%d consumers, a round of %v, and %+v", r.consumers, round, r.live)
 	turn := 3*round + 5*time.Second + r.requestWait()
-	for i := range consumers {
+	for i := range r.consumers {
 		r.startConsumer(i, turn)
 	}
 	r.startLiveConsumers(turn)
@@ -250,7 +251,7 @@ func (r *progressRun) run() {
 		}
 	}
 	if r.limitsBytes() {
-		r.checkRate("fetches", progressRate, r.leastFetched(consumers))
+		r.checkRate("fetches", progressRate, r.leastFetched())
 		r.checkRate("lookups", progressRate, 0.99)
 		r.checkRate("writes", progressRate, 0.99)
 	}
@@ -265,13 +266,13 @@ func (r *progressRun) run() {
 // leastFetched returns the part of the rate that fetches must reach. A consumer that a second limit
 // delays leaves its slot unused, while the others are muted until theirs. The token bucket saves
 // that credit only up to its burst and one batch, so some is lost if the burst holds less than two.
-func (r *progressRun) leastFetched(consumers int) float64 {
+func (r *progressRun) leastFetched() float64 {
 	burst := max(r.limits.burst, policy.DefaultBurst)
 	if r.kafkaModel && r.limits.quota == 1 && r.limits.pool != 1 {
 		burst = 10 * time.Second
 	}
 	secondLimit := r.limits.oneTopic > 0 || r.limitsRequests()
-	if secondLimit && consumers > 1 && burst < r.timeFor(2) {
+	if secondLimit && r.consumers > 1 && burst < r.timeFor(2) {
 		return 0.97
 	}
 	return 0.99
@@ -285,18 +286,19 @@ func (r *progressRun) checkRate(traffic string, rate, least float64) {
 	}
 }
 
-// span returns the time in which rates are measured. The debt differs between its ends by a few
-// batches, so it is long enough for the tightest limit to pass 800 of the largest size.
+// span returns the time in which rates are measured. The balance differs between its ends by up to
+// a batch for each consumer and one for the burst. That must be at most 1% of what the tightest limit passes.
 func (r *progressRun) span() time.Duration {
+	enough := r.timeFor(max(800, 100*(r.consumers+1)))
 	switch {
 	case !r.limitsBytes():
 		return 2 * time.Minute
 	case r.limits.oneTopic > 0:
-		return max(20*time.Minute, time.Duration(float64(r.timeFor(800))/r.limits.oneTopic))
+		return max(20*time.Minute, time.Duration(float64(enough)/r.limits.oneTopic))
 	case r.live.quiet > 0 && !soak.On:
-		return r.timeFor(800)
+		return enough
 	}
-	return 20 * time.Minute
+	return max(20*time.Minute, enough)
 }
 
 func (r *progressRun) end() time.Time { return r.start.Add(progressWarmUp + r.span()) }
