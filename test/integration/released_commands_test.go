@@ -90,6 +90,7 @@ quota unset --user dave fetch
 quota resolve --user alice --client-id pooled --ip 192.0.2.1
 topic create extra --partitions 2 --config retention.ms=3600000
 topic create extra
+topic create extra --if-not-exists
 topic list
 topic describe extra
 topic alter extra --partitions 3 --config retention.ms=7200000 --yes

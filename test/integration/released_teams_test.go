@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/cli/top"
 	"kaasd/internal/limit/turns"
@@ -89,6 +90,40 @@ func TestReleasedTeamInterfaces(t *testing.T) {
 			b.runAll("tenant list\ntenant describe shop")
 		})
 	})
+}
+
+// TestReleasedFairLimitInterfaces covers what appears only once a team holds half of its fair limit.
+func TestReleasedFairLimitInterfaces(t *testing.T) {
+	soak.NeverRaced(t)
+	t.Parallel()
+	released.Check(t, "fair-limit", "0.7.0", func(t *testing.T, in *released.Interface) {
+		c, dir := newCommandProbe(t, in), probeFiles(t, in.Release)
+		settings := fixtureSettings()
+		settings["credentials.file"], settings["max.connections"] = filepath.Join(dir, "credentials.json"), "100"
+		n := c.start(settings)
+		b := &brokerProbe{commandProbe: c, dir: dir, nodes: []*node{n}}
+
+		b.runAll(`tenant create web --namespace --client-address SASL_PLAINTEXT://$SASL --client-properties $DIR/web.properties
+			tenant create shop --users alice,shop --adopt --namespace --client-address SASL_PLAINTEXT://$SASL --client-properties $DIR/shop.properties`)
+		dial(t, n.plain).newTopic("web.events") // a tenant that is alone has no fair limit
+		for range 60 {
+			dialAs(t, n.sasl, "alice", "a-secret").versions()
+		}
+		exporter := c.startExporter(filepath.Join(dir, "shop.properties"))
+		in.Repeat(func() {
+			in.AddRoute(n.http, "GET", "/v1/tenants")
+			in.AddMetrics(in.AddRoute(n.http, "GET", "/metrics"))
+			in.AddMetrics(in.AddRoute(exporter, "GET", "/metrics"))
+			b.runAll("tenant describe shop")
+		})
+	})
+}
+
+// Since 0.7.0, a broker says why its fast commits are paused.
+func TestReleasedKeysOfPausedFastCommits(t *testing.T) {
+	got, err := json.Marshal(admin.FastCommits{State: "paused", Reason: "r", Detail: "d"})
+	noErrors(t, err)
+	expectEqual(t, "fast_commits", string(got), `{"state":"paused","reason":"r","detail":"d"}`)
 }
 
 // Since 0.6.0, these reports have the key "waiting", but only on a saturated broker.
