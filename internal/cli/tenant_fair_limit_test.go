@@ -53,7 +53,7 @@ func TestTeamSeesTheFairLimitThatWillRejectIt(t *testing.T) {
 
 	shop.wantError(write+"3MiB", exit.Rejected, `tenant "shop" holds .* its fair limit is 10\.\d MiB`)
 	shop.want("tenant describe", `\(fair limit\) +REJECTING`)
-	if n := logs.FilterMessageSnippet("fair limit").FilterField(zap.String("tenant", "shop")).Len(); n == 0 {
+	if n := logs.FilterMessageSnippet("fair limit").FilterField(zap.String("tenant", `pool "shop"`)).Len(); n == 0 {
 		t.Errorf("the log does not name the tenant: %v", logs.All())
 	}
 	awaitText(t, func() string { return strings.Repeat("x", logs.FilterMessageSnippet(aboveTheDisk).Len()) }, "^x$")

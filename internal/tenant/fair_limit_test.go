@@ -70,7 +70,8 @@ func TestStorageLimitsAboveTheDiskAreReportedOncePerSum(t *testing.T) {
 	}
 }
 
-func TestStoredTenantIsNotCalledAPool(t *testing.T) {
+// Log queries select by the fields, so those keep the value that earlier releases gave them.
+func TestStoredTenantIsCalledAPoolOnlyInLogFields(t *testing.T) {
 	core, logs := observer.New(zap.WarnLevel)
 	l := New(zap.New(core))
 	l.SetPolicy(byPrefix(Pool{Name: "shop", Stored: true, Limits: Amounts{Groups: 3}}))
@@ -83,8 +84,9 @@ func TestStoredTenantIsNotCalledAPool(t *testing.T) {
 	}
 	fill(admin, Offsets)
 	for field, want := range map[string]int{"tenant": 2, "largest_holder": 1} {
-		if got := logs.FilterField(zap.String(field, "shop")).Len(); got != want {
-			t.Errorf("got %s=shop %d times, want %d: %v", field, got, want, logs.All())
+		isShop := func(e observer.LoggedEntry) bool { return e.ContextMap()[field] == `pool "shop"` }
+		if got := logs.Filter(isShop).Len(); got != want {
+			t.Errorf("got the tenant in %s %d times, want %d: %v", field, got, want, logs.All())
 		}
 	}
 }

@@ -70,17 +70,6 @@ type account struct {
 	idleSince time.Time // when the last Holding left
 }
 
-// logName names a stored tenant as the other log lines do. a may be nil.
-func (a *account) logName() string {
-	switch {
-	case a == nil:
-		return UnownedLabel
-	case a.isStored():
-		return a.name.Pool
-	}
-	return a.name.String()
-}
-
 // New returns a Ledger without pools and budgets.
 func New(log *zap.Logger) *Ledger {
 	return &Ledger{log: log.Named("tenant"), accounts: map[Name]*account{}, holdings: map[*Holding]struct{}{}}
@@ -134,23 +123,14 @@ func (l *Ledger) Total(r Resource) int64 { return l.pots[r].total.Load() }
 
 // Largest returns the tenant that holds the most of r, and how much that is.
 func (l *Ledger) Largest(r Resource) (name Name, used int64) {
-	a, used := l.largest(r)
-	if a == nil {
-		return Name{}, 0
-	}
-	return a.name, used
-}
-
-// largest returns nil if no tenant holds any of r.
-func (l *Ledger) largest(r Resource) (holder *account, used int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.accounts {
 		if n := a.used[r].Load(); n > used {
-			holder, used = a, n
+			name, used = a.name, n
 		}
 	}
-	return holder, used
+	return name, used
 }
 
 // isShared reports whether the fair rule applies to a tenant's use of r. Storage is shared

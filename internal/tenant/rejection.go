@@ -177,7 +177,7 @@ func (h *Holding) CountRejection(r Resource) {
 
 func (j *Rejection) log(details []zap.Field) {
 	l := j.ledger
-	tenant := j.account.logName()
+	tenant := j.Tenant.String()
 	suppressed, ok := l.logLimiter.Allow(j.Resource.String(), tenant, time.Now())
 	if !ok {
 		return
@@ -193,8 +193,8 @@ func (j *Rejection) log(details []zap.Field) {
 	case j.Cause == Unfair:
 		l.log.Warn("request rejected: tenant has reached its fair limit; "+resources[j.Resource].remedy, fields...)
 	default:
-		largest, held := l.largest(j.Resource)
-		fields = append(fields, zap.String("largest_holder", largest.logName()), zap.Int64("largest_holder_used", held))
+		largest, held := l.Largest(j.Resource)
+		fields = append(fields, zap.Stringer("largest_holder", largest), zap.Int64("largest_holder_used", held))
 		l.log.Warn("request rejected: the broker's capacity is used up; "+resources[j.Resource].remedy, fields...)
 	}
 }
