@@ -14,7 +14,9 @@ if [ -n "${SOAK:-}" ]; then
   on 3 smoke
   on 3 clients
   # These suites expect one broker to lead all partitions and enforce all quotas.
-  for suite in groups tools traps tls kafka-acls kafka-configs throttled throttled-groups; do on 1 $suite; done
+  for suite in groups tools traps tls kafka-acls kafka-configs throttled-groups; do on 1 $suite; done
+  # Its records are too large for fast commits.
+  [ -n "${FAST_COMMITS:-}" ] || on 1 throttled
 else
   PACKAGES='./test/e2e' on 3 go-suite -run 'TestShareGroupUnderQuota|TestStoppedGroupReportsLag'
   on 3 smoke --only java-4.4,librdkafka
