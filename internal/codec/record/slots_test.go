@@ -58,6 +58,7 @@ func TestSmallBatchDoesNotWaitForLargeOnes(t *testing.T) {
 		synctest.Wait()
 		go decode(second, smallBatch)
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if large.waited != time.Second || small.waited != 0 || second.waited != time.Second {
 			t.Errorf("the large batch waited %v, and the small ones %v and %v, want 1s, 0s and 1s", large.waited, small.waited, second.waited)
 		}
