@@ -42,7 +42,7 @@ func TestBundledEtcd(t *testing.T) {
 	load.stop()
 
 	s.loseVolumes("kaasd-etcd-0", "kaasd-etcd-1", "kaasd-etcd-2")
-	s.follow(chartGuide, "--for delete")
+	s.follow(chartGuide, "--set cluster.replicas=0\n   kubectl")
 	s.follow(chartGuide, "delete pvc -l")
 	s.expect(s.follow(chartGuide, "cluster.job.command=recover"), "job kaasd-recover succeeded")
 	s.follow(chartGuide, "sh\n   helm upgrade"+helmArgs+"--reuse-values --set cluster.replicas=3")

@@ -112,16 +112,19 @@ func (s *site) createNamespace() {
 		kubelet.RegistryUser, kubelet.RegistryPassword, s.store.CredentialsFile))
 }
 
-// block returns the first code block of a page that contains text.
+// block returns the only code block of a page that contains text.
 func (s *site) block(page, text string) string {
 	s.t.Helper()
+	var found []string
 	for _, match := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(s.read(filepath.Join(s.root, page)), -1) {
 		if strings.Contains(match[0], text) {
-			return match[1]
+			found = append(found, match[1])
 		}
 	}
-	s.t.Fatalf("%s has no block with %q", page, text)
-	return ""
+	if len(found) != 1 {
+		s.t.Fatalf("%s has %d blocks with %q, want one", page, len(found), text)
+	}
+	return found[0]
 }
 
 // follow runs the commands of a guide. The images are stand-ins, so docker does nothing.
