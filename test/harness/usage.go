@@ -12,6 +12,7 @@ type Usage struct {
 	CPU          time.Duration // user and system time
 	Resident     int64         // bytes
 	PeakResident int64         // bytes
+	Anonymous    int64         // the resident bytes that are not pages of a file
 }
 
 // TotalCPU returns the user and system time of a process that has exited.
@@ -38,5 +39,6 @@ func (p *Process) Usage() (Usage, error) {
 		CPU:          time.Duration(cpu.Nano()),
 		Resident:     int64(status.VmRSS),
 		PeakResident: int64(status.VmHWM),
+		Anonymous:    int64(status.RssAnon),
 	}, nil
 }

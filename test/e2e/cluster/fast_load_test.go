@@ -160,6 +160,9 @@ func TestFastCommitsRaiseNoAlertWhenQuiet(t *testing.T) {
 }
 
 // etcd keeps up to ten minutes of history. It has the quota and memory that the guide asks for.
+//
+// Its resident memory includes as many pages of its database as the kernel leaves mapped. That part
+// can grow while the database does not, so the anonymous memory shows whether it levels off.
 func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
@@ -176,18 +179,22 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	checkAlerts := s.watchAlerts()
 
 	var size, memory, copied [minutes + 1]float64 // the peaks of any member, and the sum of the brokers
+	var anonymous, resident int64                 // the peaks so far
 	start := time.Now()
 	for minute := range minutes + 1 {
-		time.Sleep(time.Until(start.Add(time.Duration(minute) * time.Minute)))
+		for ; time.Since(start) < time.Duration(minute)*time.Minute; time.Sleep(time.Second) {
+			for _, m := range s.Etcd.Members {
+				usage, err := m.Usage()
+				s.must(err)
+				anonymous, resident = max(anonymous, usage.Anonymous), max(resident, usage.PeakResident)
+			}
+		}
 		for _, m := range s.Etcd.Members {
-			usage, err := m.Usage()
-			s.must(err)
-			memory[minute] = max(memory[minute], float64(usage.PeakResident))
 			size[minute] = max(size[minute], float64(s.etcdSize(m)))
 		}
-		copied[minute] = s.Metrics(t)[harness.CopiedBytes]
-		t.Logf("minute %2d: %4.0f MiB copied; etcd has %4.0f MiB on disk and %4.0f MiB in memory",
-			minute, copied[minute]/mib, size[minute]/mib, memory[minute]/mib)
+		memory[minute], copied[minute] = float64(anonymous), s.Metrics(t)[harness.CopiedBytes]
+		t.Logf("minute %2d: %4.0f MiB copied; etcd has %4.0f MiB on disk and %4d MiB in memory, %4d of them anonymous",
+			minute, copied[minute]/mib, size[minute]/mib, resident/mib, anonymous/mib)
 	}
 	checkAlerts()
 	finish()
@@ -205,7 +212,10 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	if limit := min(tolerance*size[settled], quota/2); size[minutes] > limit {
 		t.Errorf("got a database of %.0f MiB, want at most %.0f", size[minutes]/mib, limit/mib)
 	}
-	if limit := min(tolerance*memory[settled], memoryLimit); memory[minutes] > limit {
-		t.Errorf("got %.0f MiB of memory, want at most %.0f", memory[minutes]/mib, limit/mib)
+	if limit := tolerance * memory[settled]; memory[minutes] > limit {
+		t.Errorf("got %.0f MiB of anonymous memory, want at most %.0f", memory[minutes]/mib, limit/mib)
+	}
+	if resident > memoryLimit {
+		t.Errorf("got %d MiB of resident memory, want at most %d", resident/mib, memoryLimit/mib)
 	}
 }
