@@ -14,9 +14,12 @@ if [ -n "${SOAK:-}" ]; then
   on 3 smoke
   on 3 clients
   # These suites expect one broker to lead all partitions and enforce all quotas.
-  for suite in groups tools traps tls kafka-acls kafka-configs throttled-groups; do on 1 $suite; done
-  # Its records are too large for fast commits.
-  [ -n "${FAST_COMMITS:-}" ] || on 1 throttled
+  for suite in groups tools traps tls throttled-groups; do on 1 $suite; done
+  # With fast commits, a suite must make a copy. The first two write only a few records, to
+  # topics that the bucket may not have yet, and those of the last are too large.
+  if [ -z "${FAST_COMMITS:-}" ]; then
+    for suite in kafka-acls kafka-configs throttled; do on 1 $suite; done
+  fi
 else
   PACKAGES='./test/e2e' on 3 go-suite -run 'TestShareGroupUnderQuota|TestStoppedGroupReportsLag'
   on 3 smoke --only java-4.4,librdkafka
