@@ -163,15 +163,21 @@ func TestFastCommitsRaiseNoAlertWhenQuiet(t *testing.T) {
 //
 // Its resident memory includes as many pages of its database as the kernel leaves mapped. That part
 // can grow while the database does not, so the anonymous memory shows whether it levels off.
+//
+// After 16 checkpoints all partitions merge their segments at once, which can slow commits down for
+// some seconds. That may leave an alert pending for its window of five minutes. The test outlasts
+// that window, so the alert must end without firing.
 func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
 	const (
 		quota       = 4096 * mib
 		memoryLimit = 2048 * mib
-		minutes     = 20
+		minutes     = 23
 		settled     = 12  // minutes
-		tolerance   = 1.2 // steady growth would be 1.67
+		tolerance   = 1.2 // steady growth would be 1.9
+		partitions  = 4 * brokers
+		merges      = `kaasd_cluster_segments_written_total{reason="merge"}`
 	)
 	s := newSteadyCluster(t, harness.RunEtcd(t, 3, fmt.Sprint("--quota-backend-bytes=", quota)))
 	finish := s.offer(fullRate, 12_000)
@@ -192,9 +198,15 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 		for _, m := range s.Etcd.Members {
 			size[minute] = max(size[minute], float64(s.etcdSize(m)))
 		}
-		memory[minute], copied[minute] = float64(anonymous), s.Metrics(t)[harness.CopiedBytes]
-		t.Logf("minute %2d: %4.0f MiB copied; etcd has %4.0f MiB on disk and %4d MiB in memory, %4d of them anonymous",
-			minute, copied[minute]/mib, size[minute]/mib, resident/mib, anonymous/mib)
+		metrics := s.Metrics(t)
+		memory[minute], copied[minute] = float64(anonymous), metrics[harness.CopiedBytes]
+		if minute > 0 {
+			t.Logf("minute %2d: %4.0f MiB copied, %2.0f merges; etcd has %4.0f MiB on disk and %4d MiB in memory, %4d of them anonymous",
+				minute, copied[minute]/mib, metrics[merges], size[minute]/mib, resident/mib, anonymous/mib)
+		}
+	}
+	if got := s.Metrics(t)[merges]; got < partitions {
+		t.Errorf("got %v merges, want at least %d", got, partitions)
 	}
 	checkAlerts()
 	finish()
