@@ -45,6 +45,7 @@ type Disk struct {
 	latencies []time.Duration // the last keptLatencies
 	probed    time.Time       // when a step last found the disk idle
 	probing   bool            // no step has ended since then
+	lowered   bool            // a sample has lowered the rate
 	sample    diskSample
 }
 
@@ -138,9 +139,7 @@ func (s Step) End(bytes int64) {
 	d.sample.steps++
 	d.sample.bytes += bytes
 	d.sample.byTenant[s.tenant] += bytes
-	largeEnough := float64(d.sample.bytes) >= d.speed.Rate*sampleTime.Seconds()
-	complete := largeEnough || d.sample.busy >= sampleTime || d.isFirstSample()
-	if d.sample.steps >= usualDepth && complete {
+	if d.isSampleComplete() {
 		d.applySample()
 	}
 	d.resize(now)
@@ -167,6 +166,40 @@ func (d *Disk) resize(now time.Time) {
 // what limits the rate, so that sample is short, and cannot lower the estimate.
 func (d *Disk) isFirstSample() bool { return d.speed.Queue == 0 }
 
+func (d *Disk) isSampleComplete() bool {
+	s := &d.sample
+	if s.steps < usualDepth {
+		return false
+	}
+	if d.isFirstSample() || s.busy >= sampleTime {
+		return true
+	}
+	enough := sampleTime
+	if !d.lowered {
+		// The disk may be many times faster than assumed, and producers fill their backlog meanwhile.
+		// So a short sample is enough if it raises the rate.
+		enough = max(sampleTime/4, s.busy)
+	}
+	return float64(s.bytes) >= d.speed.Rate*enough.Seconds()
+}
+
+// lowestRate returns how far the sample may lower the rate. target is how long a step should take.
+func (d *Disk) lowestRate(target time.Duration) float64 {
+	s := &d.sample
+	switch {
+	case d.isFirstSample():
+		return d.speed.Rate
+	case s.took/time.Duration(s.steps) > target:
+		return d.speed.Rate / 2
+	case s.waited:
+		// The slots were full, but perhaps only during one burst. Tenants keep up to half of their limit
+		// unwritten, so half the rate would stop them on a disk that keeps up.
+		return d.speed.Rate * 7 / 8
+	default:
+		return d.speed.Rate // a disk with little to do shows only that it is at least this fast
+	}
+}
+
 // applySample updates the speed, and starts the next sample.
 func (d *Disk) applySample() {
 	s := d.sample
@@ -176,12 +209,11 @@ func (d *Disk) applySample() {
 	}
 	target := queueDelay + 2*d.speed.Latency
 
-	// A disk with little to do shows only that it is at least this fast.
-	saturated := s.waited || s.took/time.Duration(s.steps) > target
-	mayLower := saturated && !d.isFirstSample()
-	if rate := float64(s.bytes) / s.busy.Seconds(); mayLower || rate > d.speed.Rate {
-		d.speed.Rate = min(max(rate, d.speed.Rate/2), d.speed.Rate*2) // one stall or burst changes little
-	}
+	measured := float64(s.bytes) / s.busy.Seconds()
+	rate := min(max(measured, d.lowestRate(target)), d.speed.Rate*2) // one stall or burst changes little
+	d.lowered = d.lowered || rate < d.speed.Rate
+	d.speed.Rate = rate
+
 	queue := d.speed.Rate * target.Seconds()
 	d.speed.Queue = int64(math.Ceil(queue))
 	filled := float64(s.bytes/s.steps) / float64(d.speed.Step) // below 1 if files have less than a step
