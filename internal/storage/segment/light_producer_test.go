@@ -77,8 +77,11 @@ func TestLightProducerKeepsUpBesideItsTeamsBackfill(t *testing.T) {
 				var delays []time.Duration
 				var light sync.WaitGroup
 				light.Go(func() { delays = d.sendLightly(shop.writer, logs, 10*time.Second) })
+				unwritten := d.backlog.Stats().Unwritten
 				d.watch(10*time.Second, shop, quiet)
-				d.between("the backfill's part of the disk", float64(shop.bytes.Load())/10/rate, 0.9, 1.1)
+				// A late sync empties the backlog, so the accepted bytes alone vary by a twentieth.
+				written := shop.bytes.Load() + unwritten - d.backlog.Stats().Unwritten
+				d.between("the backfill's part of the disk", float64(written)/10/rate, 0.9, 1.01)
 				light.Wait()
 				d.between("the median delay in seconds", quantile(delays, 0.5).Seconds(), 0, 0.1)
 				d.between("the longest delay in the last 5 s", slices.Max(delays[len(delays)/2:]).Seconds(), 0, 0.2)
