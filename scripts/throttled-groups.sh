@@ -56,13 +56,20 @@ calm() {
 from confluent_kafka.admin import AdminClient, NewTopic
 admin = AdminClient({"bootstrap.servers": sys.argv[1]})
 for made in admin.create_topics([NewTopic(t, 2, 1) for t in sys.argv[2:]]).values(): made.result(60)' "$plain" "${by_bytes[@]}"
-for c in "${by_bytes[@]}"; do
-  (client librdkafka produce --bootstrap-server "$plain" --topic "$c" --partition-count 2 --records 20000 --codec none) >/dev/null &
-  pids+=($!)
-done
-wait "${pids[@]}"
-pids=()
-for c in "${by_bytes[@]}"; do "$kaasd" quota set --bootstrap-server "$plain" --user "$c" fetch=4kB >/dev/null || fail "quota set for $c"; done
+# A fetch returns at least one batch. One of 15 kB is throttled for 7.5 s, longer than the session.
+# Only flush ends a batch here: with a short linger.ms, a slow machine would write smaller ones.
+# Fast commits copy no batch over 16 KiB, and the soak expects copies.
+PYTHONPATH=$root/scripts/clients/python "$cache/venv/bin/python" -c 'import sys
+from confluent_kafka import Producer
+from commandline import value
+def delivered(error, _):
+    if error: sys.exit(str(error))
+producer = Producer({"bootstrap.servers": sys.argv[1], "linger.ms": 60000, "on_delivery": delivered})
+for i in range(20000):
+    for topic in sys.argv[2:]: producer.produce(topic, value(i), b"key-%d" % i, i % 2)
+    if (i + 1) % 280 == 0: producer.flush()
+producer.flush()' "$plain" "${by_bytes[@]}" || fail "the topics are not filled"
+for c in "${by_bytes[@]}"; do "$kaasd" quota set --bootstrap-server "$plain" --user "$c" fetch=2kB >/dev/null || fail "quota set for $c"; done
 for c in "${by_bytes[@]}"; do group "$c" "$c" PLAIN; done
 for c in "${by_work[@]}"; do group "$c" "$c-256" SCRAM-SHA-256; done
 for _ in $(seq 600); do settled && break; sleep 0.2; done
