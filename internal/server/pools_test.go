@@ -77,8 +77,12 @@ func TestUnauthenticatedPoolIsIsolated(t *testing.T) {
 	})
 }
 
-// Another user waits at most one contendedWriteTimeout per growth step of its frame.
+// Another user waits for at most one stalled response per growth step of its frame.
 func TestUnreadResponsesDoNotStarveOtherUsers(t *testing.T) {
+	const (
+		growthSteps = 3                                       // to 16, 64 and 128 KiB
+		stall       = contendedWriteTimeout + reclaimInterval // until the first pass after the timeout
+	)
 	var name atomic.Value
 	name.Store("mallory")
 	h := &handler{serve: echo, name: func() string { return name.Load().(string) }}
@@ -98,8 +102,8 @@ func TestUnreadResponsesDoNotStarveOtherUsers(t *testing.T) {
 		c := r.pipe()
 		c.send(request(100 << 10))
 		c.receive()
-		if took := time.Since(began); took > 3*contendedWriteTimeout {
-			t.Errorf("another user's request took %v", took)
+		if took := time.Since(began); took > growthSteps*stall {
+			t.Errorf("another user's request took %v, want at most %v", took, growthSteps*stall)
 		}
 	})
 }
