@@ -36,8 +36,9 @@ pools: [{name: bench, client_ids: [quotas-and-pools], produce: 1TB}]
 
 // variants are brokers that run the current kaasd with other flags.
 var variants = map[string][]string{
-	"kaasd-os":       {"--log-flush", "os"}, // like Kafka, it promises nothing about a power failure
-	"kaasd-no-turns": {"--tenants-turns", "none"},
+	"kaasd-os":        {"--log-flush", "os"}, // like Kafka, it promises nothing about a power failure
+	"kaasd-cpu-turns": {"--tenants-turns", "cpu"},
+	"kaasd-no-turns":  {"--tenants-turns", "none"},
 }
 
 // environment starts brokers. Workloads without an authorizer share one Kafka, so that its
@@ -92,7 +93,7 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 		default:
 			commit, ok := harness.Releases[name]
 			if !ok {
-				b.Fatalf("unknown broker %q (use kaasd, kaasd-os, kaasd-no-turns, kafka, kfake or a release, such as 0.3.0)", name)
+				b.Fatalf("unknown broker %q (use kaasd, kaasd-os, kaasd-cpu-turns, kaasd-no-turns, kafka, kfake or a release, such as 0.3.0)", name)
 			}
 			e.binaries[name] = harness.Release(b, commit)
 		}
