@@ -1,5 +1,5 @@
-// Command kaasd is a Kafka-compatible broker built around client quotas. It also
-// provides the commands that administer quotas and users.
+// Command kaasd is a Kafka-compatible broker that several teams can share. It also
+// provides the commands that administer it.
 package main
 
 import (

@@ -71,7 +71,7 @@ func newApp(o Options) *app {
 }
 
 func newRoot(a *app) *cobra.Command {
-	root := group(a, "kaasd", "a Kafka-compatible broker with client quotas",
+	root := group(a, "kaasd", "a Kafka-compatible broker that several teams can share",
 		newInit(a), newProfile(a), newStart(a), newDemo(a), newHealth(a), newReload(a), newQuota(a), newTenant(a), newTopic(a),
 		newGroup(a), newACL(a), newPerf(a),
 		newUser(a), newCredentials(a), newStorage(a), newDebug(a), newCluster(a), newWire(a), newConfig(a), newVersion(a), newDocs(a))
