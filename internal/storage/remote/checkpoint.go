@@ -76,6 +76,7 @@ func (l *Log) archiveChanged() {
 	before := l.tail.archived
 	if l.tail.markArchived(l.archive.State().End); l.tail.archived > before {
 		l.damage = nil
+		l.spread.checkpointed(l.tail.batches[l.tail.archived-1].block.added)
 	}
 	l.countUsage()
 	l.waiters.Moved() // retention may have advanced the start

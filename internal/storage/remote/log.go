@@ -39,6 +39,7 @@ type Log struct {
 	producers     *producer.State
 	epochs        storage.Epochs
 	tail          tail
+	spread        spread
 	end           int64 // log end offset
 	uncommitted   int64 // bytes between tail.end and end
 	usage         storage.Usage

@@ -99,37 +99,59 @@ func (v *survey) headroom(o *Options, logs int) int64 {
 }
 
 // checkpointDue applies the checkpoint policy to a tail that is not empty, and records a
-// deliberate wait. The caller holds mu.
+// deliberate wait. Only the scheduler's scan calls it, with mu held.
 func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
 	if now.Before(l.retryAt) {
 		return false
 	}
 	o, list := &l.session.store.o, l.tail.unarchived()
+	age := now.Sub(list[0].block.added)
 	interval := o.BaseCheckpointInterval()
-	waits := l.mayWait(all.head)
+	var by shift
+	if !l.partition.IsInternal() && !l.startsInherited() {
+		by = l.spread.shiftOf(&l.tail, interval, &l.session.scheduler.shifts)
+	}
+	waits := l.mayWait(all.head, by)
 	if waits {
 		interval = lazyAge
 	}
-	maxBytes, maxAge := archive.CheckpointLimits(l.config, interval)
+	// A limit that is below its default is short enough already, and gets no shift.
+	maxBytes, maxAge := l.checkpointLimits(interval)
+	fullSize := maxBytes == normalTailBytes && l.tail.bytes >= lower(maxBytes, by)
+	fullAge := maxAge == interval && age >= lower(maxAge, by)
+	l.spread.onTime = (fullSize || fullAge) && !l.checkpointFailed()
+
+	fillsSpool := lag > o.spoolBytes()/3
+	fillsIndex := all.backlogEntries > o.indexEntries()/3 && int64(len(list)) >= all.backlogEntries/all.backlogLogs
+	due := fullSize || fullAge || l.tail.bytes >= maxBytes || age >= maxAge || fillsSpool || fillsIndex
+	if waits && !due {
+		l.waitedUntil = now
+	}
+	return due
+}
+
+// checkpointLimits returns the size and age at which a tail that is not empty is due. The
+// caller holds mu.
+func (l *Log) checkpointLimits(interval time.Duration) (maxBytes int64, maxAge time.Duration) {
+	maxBytes, maxAge = archive.CheckpointLimits(l.config, interval)
 	if early := l.config.SegmentLimit(l.usage.Bytes()); early < l.config.SegmentBytes {
 		maxBytes = min(maxBytes, early) // retention deletes nothing from the tail
 	}
 	switch {
 	case l.startsInherited() && l.session.takeovers.Load() == 0:
 		maxAge = min(maxAge, inheritedAge)
-	case l.partition.IsInternal() && len(list) >= coordinatorBatches:
+	case l.partition.IsInternal() && len(l.tail.unarchived()) >= coordinatorBatches:
 		maxAge = min(maxAge, coordinatorAge)
 	}
 	if l.config.NeedsSpace() { // retention and compaction see only checkpointed batches
 		maxAge = min(maxAge, reclaimAge)
 	}
-	fillsIndex := all.backlogEntries > o.indexEntries()/3 && int64(len(list)) >= all.backlogEntries/all.backlogLogs
-	due := l.tail.bytes >= maxBytes || now.Sub(list[0].block.added) >= maxAge || lag > o.spoolBytes()/3 || fillsIndex
-	if waits && !due {
-		l.waitedUntil = now
-	}
-	return due
+	return maxBytes, maxAge
 }
+
+// checkpointFailed reports whether a tail that is not empty has had a failed checkpoint. The
+// caller holds mu.
+func (l *Log) checkpointFailed() bool { return l.retryAt.After(l.tail.unarchived()[0].block.added) }
 
 // startsInherited reports whether a tail that is not empty begins with a batch of an earlier
 // owner. One that was inherited from etcd is in this session's own WAL. The caller holds mu.
@@ -137,17 +159,17 @@ func (l *Log) startsInherited() bool { return l.tail.unarchived()[0].next <= l.i
 
 // mayWait reports whether a tail that is not empty may wait beyond the base interval. The
 // caller holds mu.
-func (l *Log) mayWait(head walPosition) bool {
-	oldest := l.tail.unarchived()[0].block
+func (l *Log) mayWait(head walPosition, by shift) bool {
 	switch {
 	case l.session.store.o.CheckpointInterval != LazyCheckpoints:
 		return false
 	case l.startsInherited(): // it keeps the whole WAL of an earlier owner in the bucket
 		return false
-	case l.retryAt.After(oldest.added): // a checkpoint has failed, and the log may reject appends until one succeeds
+	case l.checkpointFailed(): // the log may reject appends until one succeeds
 		return false
 	}
-	return l.tail.bytes < lazyBytes && head.object-oldest.Object < lazyObjects
+	behind := head.object - l.tail.unarchived()[0].block.Object
+	return l.tail.bytes < lower[int64](lazyBytes, by) && behind < lower[int64](lazyObjects, by)
 }
 
 // trim evicts checkpointed batches from the index if they are no longer worth keeping or

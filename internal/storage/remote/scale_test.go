@@ -23,6 +23,13 @@ type slowNode struct {
 	segments atomic.Int64 // uploads
 }
 
+// unspread returns one of many partitions whose merges all coincide, which is the worst case.
+func unspread(index int) storage.Partition {
+	p := partition(0)
+	p.ID[1], p.ID[2] = byte(index>>8), byte(index)
+	return p
+}
+
 // startSlowNode checkpoints at the rate of 10,000 logs a minute. Without SOAK it has a
 // tenth of the logs and of the interval.
 func startSlowNode(c *cluster) *slowNode {
@@ -33,7 +40,16 @@ func startSlowNode(c *cluster) *slowNode {
 	interval := time.Minute * time.Duration(count) / 10_000
 	c.options.CheckpointInterval, c.options.GCDelay, c.options.Budgets = interval, interval, limit.NewClusterBudgets(512<<20)
 	n := &slowNode{node: c.start()}
-	n.logs = n.ownAll(count)
+	n.logs = make([]storage.Log, count)
+	var acquiring sync.WaitGroup
+	for i := range n.logs {
+		acquiring.Go(func() {
+			var err error
+			n.logs[i], err = n.Acquire(c.Context(), c.assign(unspread(i)))
+			c.must(err)
+		})
+	}
+	acquiring.Wait()
 	n.kv.SetFault(fault.Fault{Delay: 2 * time.Millisecond})
 	n.bucket.SetHook(func(call objecttest.Call) fault.Fault {
 		if call.Method == objecttest.Put && path.Ext(call.Name) == ".segment" {
@@ -98,7 +114,7 @@ func TestBusyLogsAreReleasedInTimeOnSlowStore(t *testing.T) {
 		var tasks sync.WaitGroup
 		for i, l := range n.logs {
 			c.send(l, "a")
-			tasks.Go(func() { c.must(n.Release(c.Context(), partition(int32(i)))) })
+			tasks.Go(func() { c.must(n.Release(c.Context(), unspread(i))) })
 		}
 		for ; n.session.Load().count() > 0; time.Sleep(100 * time.Millisecond) {
 			for _, l := range n.logs {

@@ -16,6 +16,7 @@ const scanInterval = 100 * time.Millisecond
 // advance. It looks only at logs with indexed batches.
 type scheduler struct {
 	session *session
+	shifts  shiftSequence // used only by scan
 
 	mu      sync.Mutex
 	logs    map[*Log]struct{}

@@ -5,7 +5,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -26,11 +28,14 @@ const (
 // planMerge returns the segments to merge next, or nil. It looks for mergeWidth adjacent
 // small segments of one level, and takes as many of them as the limits allow. Unlike
 // sizes, levels keep the number of segments and of rewrites logarithmic in bursty logs too.
-func planMerge(segments []segment, maxBytes int64, maxSpan time.Duration) []segment {
+func planMerge(segments []segment, phase float64, maxBytes int64, maxSpan time.Duration) []segment {
 	for ; len(segments) >= mergeWidth; segments = segments[1:] {
 		run := segments[:mergeWidth]
 		first := segments[0]
 		if slices.ContainsFunc(run, func(s segment) bool { return s.level != first.level || s.size >= checkpointBytes }) {
+			continue
+		}
+		if !hasWaited(first, segments[mergeWidth:], phase) {
 			continue
 		}
 		for ; len(run) > 1; run = run[:len(run)-1] {
@@ -42,6 +47,31 @@ func planMerge(segments []segment, maxBytes int64, maxSpan time.Duration) []segm
 	return nil
 }
 
+// hasWaited reports whether enough segments follow a full run that begins with first.
+//
+// Evenly written logs complete their runs together, so each waits for another part of the time
+// that its next run takes. Counting that time in checkpoints spreads the higher levels as finely
+// as the first. Up to mergeWidth-1 more segments of the run's level can gather meanwhile.
+func hasWaited(first segment, later []segment, phase float64) bool {
+	checkpoints := func(s segment) float64 { return math.Pow(mergeWidth, float64(s.level)) }
+	left := math.Floor(phase * mergeWidth * checkpoints(first))
+	for i := 0; i < len(later) && left > 0; i++ {
+		left -= checkpoints(later[i])
+	}
+	return left <= 0
+}
+
+// mergePhase returns a number from 0 to 1. Those of a topic's partitions cover that range evenly,
+// and topics differ at random. Every broker gets the same, so a move makes no merge due.
+func mergePhase(p storage.Partition) float64 {
+	if p.IsInternal() { // a new coordinator downloads each segment before it serves
+		return 0
+	}
+	topic := float64(binary.BigEndian.Uint32(p.ID[12:])) / (1 << 32)
+	_, phase := math.Modf(topic + float64(p.Partition)*math.Phi)
+	return phase
+}
+
 // merge runs all merges that are due. Calls must not overlap.
 func (l *Log) merge() error {
 	for {
@@ -51,7 +81,7 @@ func (l *Log) merge() error {
 		if c.Compact { // clean segments must not count as dirty again
 			from = max(from, m.progress.FirstDirty)
 		}
-		run := planMerge(m.from(from), l.rewriteBytes(c), segmentAge(c))
+		run := planMerge(m.from(from), mergePhase(l.o.Partition), l.rewriteBytes(c), segmentAge(c))
 		cleaning := c.Compact && l.cleaning.Load()
 		if run == nil || cleaning {
 			return nil

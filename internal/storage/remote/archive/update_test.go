@@ -132,7 +132,7 @@ func TestPlanMergeRespectsLimits(t *testing.T) {
 		for minute := range int64(tt.count) {
 			segments = append(segments, segment{size: tt.size, firstWrite: minute * 60_000, lastWrite: minute * 60_000})
 		}
-		equal(t, name, len(planMerge(segments, tt.maxBytes, tt.maxSpan)), tt.want)
+		equal(t, name, len(planMerge(segments, 0, tt.maxBytes, tt.maxSpan)), tt.want)
 	}
 }
 
