@@ -3,7 +3,8 @@
 # chart. The chart marks the version as published, so a run that failed earlier can be repeated.
 # It needs docker, crane and helm, which all use the login of "docker login".
 #
-#   REGISTRY=HOST/PATH   receives kaasd, kaasd-sync, kaasd-compat and charts/kaasd
+#   REGISTRY=HOST/PATH   receives the images kaasd, kaasd-sync and kaasd-compat
+#   CHART_REGISTRY       receives the chart, which is named kaasd too; default: REGISTRY/charts
 #   VERSION=v1.2.3       default: internal/version/VERSION
 #   REVISION, SOURCE     the commit and the repository's URL, for the images' labels
 #   DRAFT_FILES=DIR      attach the files that "make dist" wrote there to a draft release on GitHub; needs gh
@@ -24,6 +25,10 @@ check_input() {
   local host='(localhost|[a-z0-9-]+(\.[a-z0-9-]+)+|[a-z0-9.-]+:[0-9]+)' number='(0|[1-9][0-9]*)'
   [[ $registry =~ ^$host(/[a-z0-9._-]+)*$ ]] ||
     fail "REGISTRY is \"${REGISTRY:-}\" (set it to a host and an optional path, without a scheme, such as registry.example.com/kafka)"
+  [[ $charts =~ ^$host(/[a-z0-9._-]+)*$ ]] ||
+    fail "CHART_REGISTRY is \"${CHART_REGISTRY:-}\" (set it to a host and an optional path, without a scheme, such as docker.io/acmecharts)"
+  [ "$charts" != "$registry" ] ||
+    fail "CHART_REGISTRY equals REGISTRY, so the chart would replace the image $registry/kaasd:$tag (choose another path)"
   [[ $version =~ ^$number\.$number\.$number(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$ ]] ||
     fail "VERSION is \"$version\" (a chart needs a semantic version, such as 1.2.3 or 1.2.3-rc.1)"
   for program in docker crane helm ${DRAFT_FILES:+gh}; do
@@ -36,12 +41,20 @@ check_input() {
 
 # Only the registry's own "not found" counts. After any other error, the chart may exist.
 check_unpublished() {
-  local chart=$registry/charts/kaasd:$tag error
+  local chart=$charts/kaasd:$tag error
   if error=$(crane manifest "$chart" 2>&1 >/dev/null); then
     fail "version $version is already published: $chart exists (choose another VERSION)"
   fi
   [[ $error =~ MANIFEST_UNKNOWN|NAME_UNKNOWN|NOT_FOUND|404\ Not\ Found ]] ||
-    fail "cannot tell whether $chart exists (check the address and docker login): $error"
+    fail "cannot tell whether $chart exists: $error
+Check the address and docker login. With a valid login, these are the usual causes:
+- Quay answers 401 for a repository that does not exist. Create $charts/kaasd first.
+- Docker Hub answers 401 for a path of three levels. Set CHART_REGISTRY to another namespace, such as docker.io/acmecharts."
+}
+
+# push_failed REPOSITORY
+push_failed() {
+  fail "cannot push to $1 (check that the login may write there; on a registry such as ECR, create the repository first)"
 }
 
 package_chart() {
@@ -68,7 +81,7 @@ build() {
 push() {
   local name=$registry/$1:$tag architecture manifests=()
   for architecture in "${architectures[@]}"; do
-    docker push "$name-$architecture"
+    docker push "$name-$architecture" || push_failed "$registry/$1"
     manifests+=(--manifest "$name-$architecture")
   done
   crane index append --tag "$name" "${manifests[@]}"
@@ -105,6 +118,8 @@ draft_release() {
 # The name of a GitHub account may have capitals, and that of an image may not.
 registry=$(tr '[:upper:]' '[:lower:]' <<<"${REGISTRY:-}")
 registry=${registry%/}
+charts=$(tr '[:upper:]' '[:lower:]' <<<"${CHART_REGISTRY:-$registry/charts}")
+charts=${charts%/}
 version=${VERSION:-$(cat internal/version/VERSION)}
 version=${version#v}
 tag=${version//+/_}
@@ -125,5 +140,5 @@ for image in "${images[@]}"; do
 done
 move_latest
 [ -z "${DRAFT_FILES:-}" ] || draft_release
-helm push "$work/kaasd-$version.tgz" "oci://$registry/charts"
-echo "published $registry/kaasd:$tag and oci://$registry/charts/kaasd"
+helm push "$work/kaasd-$version.tgz" "oci://$charts" || push_failed "$charts/kaasd"
+echo "published $registry/kaasd:$tag and oci://$charts/kaasd"

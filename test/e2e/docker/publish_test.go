@@ -61,7 +61,10 @@ func testPublishBadInput(t *testing.T) {
 	c.expectFailure(`REGISTRY is "team"`, "make publish REGISTRY=team")
 	c.expectFailure("without a scheme", "make publish REGISTRY=oci://"+registry)
 	c.expectFailure(`VERSION is "1.2"`, publish+" VERSION=1.2")
+	c.expectFailure(`CHART_REGISTRY is "charts"`, publish+" CHART_REGISTRY=charts")
+	c.expectFailure("the chart would replace the image", publish+" CHART_REGISTRY="+registry+"/")
 	c.expectFailure("cannot tell whether", "DOCKER_CONFIG=$PWD/no-login "+publish)
+	c.expectFailure("Create "+registry+"/charts/kaasd first", "DOCKER_CONFIG=$PWD/no-login "+publish)
 
 	c.run("sed -i.bak 's/repository: kaasd-sync/repository: renamed/' deploy/helm/kaasd/values.yaml")
 	c.expectFailure("could not pin the image kaasd-sync", publish)
@@ -99,6 +102,11 @@ func testPublishVersions(t *testing.T) {
 	c.run("echo >>go.mod") // would change the images
 	c.expectFailure("version 0.9.0 is already published", publish+"0.9.0")
 	equal(t, "image after the refusal", digest(t, registry+"/kaasd:0.9.0"), before)
+
+	const charts = registryAddress + "/elsewhere"
+	c.run(publish + "0.12.0 CHART_REGISTRY=" + charts)
+	expect(t, run(t, "helm", "template", "oci://"+charts+"/kaasd", "--version=0.12.0"), registry+"/kaasd:0.12.0")
+	c.expectFailure("version 0.12.0 is already published", publish+"0.12.0 CHART_REGISTRY="+charts)
 }
 
 // mockGH keeps a release in the directory "github", and fails to upload while the file "outage" exists.
