@@ -157,6 +157,7 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	b.want("tenant set bank --namespace", `bank +namespace +- +true`, `members of bank must now write "orders" for the topic bank\.orders`)
 	bank.want("group describe billing", `orders +0 +1 +1 +0`)
 	bank.wantError("topic create bank.more", exit.Rejected, "begins with the tenant's prefix")
+	bank.wantError("topic delete bank.more --yes", exit.Rejected, "begins with the tenant's prefix")
 	for _, forgotten := range []string{"produce bank.orders", "consume bank.orders", "consume orders --group bank.billing"} {
 		bank.wantError("topic "+forgotten, exit.Rejected, "leave out the tenant's prefix")
 	}

@@ -20,8 +20,8 @@ import (
 //
 // Differs from Kafka: if an entity appears twice, none of its entries is applied (Kafka
 // applies the first). Results are in request order. Package quota documents the
-// differences of each model. A tenant's admin may change its members' byte rates. The entity
-// type client-id-prefix is Redpanda's.
+// differences of each model. A tenant's admin may change its members' byte rates and, in the
+// kafka model, remove other keys that are not set. The entity type client-id-prefix is Redpanda's.
 func (h *Handlers) alterClientQuotas(c *call, req *message.AlterClientQuotasRequest) (*message.AlterClientQuotasResponse, error) {
 	if err := checkItemCount(len(req.Entries)); err != nil {
 		return nil, err

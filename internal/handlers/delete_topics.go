@@ -89,7 +89,10 @@ func rejectDuplicates(requested []message.DeleteTopicsTopic) []deletion {
 // the commit, because an ID never changes its name.
 func (c *call) authorizeDelete(requested message.DeleteTopicsTopic) error {
 	if requested.Name != nil {
-		return c.authorize(kafka.OpDelete, kafka.TopicResource(*requested.Name))
+		// No topic has a name that the namespace rejects. Kafka calls an invalid name unknown too,
+		// and Strimzi's Topic Operator keeps its finalizer after any other error.
+		err := c.authorize(kafka.OpDelete, kafka.TopicResource(*requested.Name))
+		return recode(err, kafka.InvalidTopic, kafka.UnknownTopicOrPartition)
 	}
 	if _, exists := c.topics().TopicByID(requested.TopicID); !exists && !requested.TopicID.IsZero() {
 		return errUnknownTopicID

@@ -137,11 +137,11 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 		if c.result.Err != nil {
 			continue
 		}
-		if err := admin.check(c); err != nil {
+		c.stored = stored(c.entity)
+		if err := admin.check(c, base.get(c.entity)); err != nil {
 			c.reject(err)
 			continue
 		}
-		c.stored = stored(c.entity)
 		e.merge(c, base.get(c.entity))
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue

@@ -51,7 +51,7 @@ func (e *Enforcer) newAdminPlan(tenantOf func() (Tenant, error), used int) *admi
 }
 
 // check returns an error unless the admin may make a valid change.
-func (p *adminPlan) check(c *change) *kafka.Error {
+func (p *adminPlan) check(c *change, base model.Limits) *kafka.Error {
 	switch {
 	case p == nil:
 		return nil
@@ -60,7 +60,14 @@ func (p *adminPlan) check(c *change) *kafka.Error {
 	case !p.tenant.IsMember(c.entity.User.Name):
 		return errNotMember
 	}
+	m := &p.enforcer.model
+	current := m.Combine(c.stored, base)
 	for _, op := range c.ops {
+		// Strimzi's User Operator names every key of the kafka model, and removes those that it does not set.
+		_, isSet := current[op.Key]
+		if op.Remove && !isSet && !m.OverridesAllKeys {
+			continue
+		}
 		if op.Key != kafka.ProducerByteRate && op.Key != kafka.ConsumerByteRate {
 			return kafka.Errorf(kafka.ClusterAuthorizationFailed, "a tenant's admin can change only %s and %s, not %.64q",
 				kafka.ProducerByteRate, kafka.ConsumerByteRate, op.Key)

@@ -26,3 +26,24 @@ func TestAdminOfAllUsersMustStillNameOne(t *testing.T) {
 		}
 	}
 }
+
+func TestAdminRemovesOtherKeysOnlyIfUnset(t *testing.T) {
+	everyone := func() (Tenant, error) { return Tenant{Name: "all", IsMember: func(string) bool { return true }}, nil }
+	alterAsAdmin := func(e *Enforcer, name string) kafka.Code {
+		entries := []Alteration{{user(name), []model.Op{set(kafka.ProducerByteRate, 1), remove(kafka.RequestPercentage)}}}
+		return code(e.AlterAsAdmin(t.Context(), time.Now(), entries, false, everyone)[0].Err)
+	}
+	const denied = kafka.ClusterAuthorizationFailed
+	e := newKafka()
+	e.SetBase(map[string]model.Limits{"filed": {kafka.RequestPercentage: 5}, "rated": {kafka.ConsumerByteRate: 5}})
+	setQuota(t, e, "user=stored", kafka.RequestPercentage, 5)
+	setQuota(t, e, "user", kafka.RequestPercentage, 7)
+	for name, want := range map[string]kafka.Code{"new": 0, "rated": 0, "filed": denied, "stored": denied} {
+		if got := alterAsAdmin(e, name); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+	if got := alterAsAdmin(newEnforcer(), "new"); got != denied {
+		t.Errorf("in the user model: got %s, want %s", got, denied)
+	}
+}
