@@ -55,7 +55,7 @@ func (g guide) follow(heading string, source *harness.Etcd, target *harness.Etcd
 		}
 	}
 	for line := range strings.Lines(strings.TrimSpace(commands)) {
-		line = strings.TrimSpace(line)
+		line = strings.TrimSuffix(strings.TrimSpace(line), " &&")
 		// etcdctl is not installed. Etcd.Snapshot makes the same call.
 		if file, ok := strings.CutPrefix(line, `etcdctl --endpoints "$ENDPOINT" snapshot save `); ok {
 			g.must(os.Rename(source.Snapshot(g.t), filepath.Join(g.dir, file)))
