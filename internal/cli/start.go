@@ -89,6 +89,8 @@ func (d *daemon) run(ctx context.Context) error {
 	if warning := d.app.unreadConfig(d.cfg, namedConfig(d.command)); warning != "" {
 		d.log.Warn(warning)
 	}
+	// This comes before the start, which fails if another broker has registered the same loopback address.
+	d.cfg.WarnAboutLoopback(ctx, d.log, net.DefaultResolver.LookupNetIP)
 	d.cfg.Level = &d.level
 	b, err := broker.New(d.cfg.Broker, d.log)
 	if err != nil {

@@ -1,12 +1,15 @@
 package config
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -138,6 +141,36 @@ func (c *Config) httpWarnings() []string {
 func isExposed(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// Lookup resolves a host name, as net.Resolver.LookupNetIP does.
+type Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
+
+// WarnAboutLoopback logs each address to listen on that looks public, but whose name resolves only to
+// loopback. Debian's /etc/hosts maps a machine's own name to 127.0.1.1. Advertised names are not checked,
+// because other machines resolve them.
+func (c *Config) WarnAboutLoopback(ctx context.Context, log *zap.Logger, lookup Lookup) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a warning must not hold up the start
+	defer cancel()
+	check := func(what, address, advice string) {
+		host, port, _ := net.SplitHostPort(address)
+		if _, err := netip.ParseAddr(host); err == nil || host == "" || !isExposed(address) {
+			return
+		}
+		found, err := lookup(ctx, "ip", host)
+		if err != nil || len(found) == 0 || slices.ContainsFunc(found, func(a netip.Addr) bool { return !a.IsLoopback() }) {
+			return // binding reports a name that does not resolve
+		}
+		log.Warn(fmt.Sprintf("%s: %s resolves only to the loopback address %s, so other machines cannot connect (listen on :%s%s)",
+			what, host, found[0].Unmap(), port, advice))
+	}
+	for _, l := range c.Listeners {
+		check("listener "+l.Name, l.Address, ", and put the name in advertised.listeners")
+	}
+	if c.Cluster.Enabled() {
+		check("cluster.listen", c.Cluster.Listen, ", and put the name in cluster.advertise")
+	}
+	check("http.listen", c.HTTP.Listen, "")
 }
 
 const maxLoggedUsers = 10

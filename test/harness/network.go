@@ -55,6 +55,13 @@ func (n *Network) RunEtcd(members int) *Etcd {
 // RunMinIO runs MinIO on a host of its own.
 func (n *Network) RunMinIO() *MinIO { return runS3Server(n.t, "minio", n.addHost("minio")) }
 
+// AddMachine adds a host for the test's own commands. It returns the host's IP address, and the words
+// that run a command there.
+func (n *Network) AddMachine(name string) (ip string, launcher []string) {
+	h := n.addHost(name)
+	return h.ip, h.launcher()
+}
+
 func (n *Network) addHost(name string) *Host {
 	n.ip("netns add " + name)
 	n.ip("-n " + name + " link set lo up")
