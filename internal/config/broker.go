@@ -207,7 +207,7 @@ type Turns string
 // CPU reports whether tenants take turns on the CPU.
 func (t Turns) CPU() bool { return t == "all" || t == "cpu" }
 
-// Disk reports whether tenants take turns at the disk or, in a cluster, at the uploads.
+// Disk reports whether tenants take turns at the disk or, in a cluster, at the uploads and downloads.
 func (t Turns) Disk() bool { return t == "all" || t == "disk" }
 
 // The values of quota.model.

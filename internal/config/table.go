@@ -314,7 +314,7 @@ func quotaSettings() []Setting {
 		textSetting("quota.policy.file", func(c *Config) *string { return &c.Quota.PolicyFile }).
 			help("YAML or JSON file of base quotas, pools, topic quotas and the broker total; reloaded on change"),
 		choiceSetting("tenants.turns", []string{"all", "cpu", "disk", "none"}, func(c *Config) *Turns { return &c.Turns }).
-			help("where tenants take turns on a saturated broker: all, cpu, disk (in a cluster, the uploads) or none"),
+			help("where tenants take turns on a saturated broker: all, cpu, disk (in a cluster, the uploads and downloads) or none"),
 		durationSetting("quota.idle", time.Second, func(c *Config) *time.Duration { return &c.Quota.Idle }).
 			help("evict token buckets that are unused for this long"),
 		intSetting("metrics.max.entities", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).

@@ -121,8 +121,8 @@ type fetchCall struct {
 	cut   bool              // a limit of the broker has kept records out of the response
 	order []*fetchPartition // those with records to read, by turn; nil until that matters
 
-	miss    storage.Miss      // what to do about records that are only in the object store
-	loading []<-chan struct{} // downloads that the last read is missing
+	miss      storage.Miss // what to do about records that are only in the object store
+	downloads downloads
 }
 
 // fetchPartition is the state of one partition of a fetch.
@@ -199,7 +199,8 @@ func (f *fetchCall) readError(err error) error {
 // included even if it exceeds the limit.
 func (f *fetchCall) read(limit int) {
 	f.release()
-	f.found, f.more, f.failed, f.loading = 0, false, false, nil
+	f.found, f.more, f.failed = 0, false, false
+	f.downloads = downloads{}
 	for i := range f.partitions {
 		f.readNext(&f.partitions[i], limit)
 	}
@@ -254,9 +255,7 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	fp.short = left < int(fp.MaxBytes) && max(fp.Offset, s.Next) < f.end(fp)
 	mayWithhold := !r.AtLeast1 || r.Miss == storage.MissSkip || s.Loading != nil // otherwise the log has a gap
 	fp.withheld = mayWithhold && s.Records == nil && fp.Offset < f.end(fp)
-	if s.Loading != nil {
-		f.loading = append(f.loading, s.Loading)
-	}
+	f.downloads.add(s)
 	if s.Records != nil {
 		fp.records, fp.aborted = s.Records, s.Aborted
 		f.found += s.Records.Size()

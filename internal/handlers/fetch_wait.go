@@ -25,7 +25,7 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		if allSkipped || backlogInDebt {
 			return nil // the client is throttled
 		}
-		if len(f.loading) > 0 {
+		if f.downloads.any() {
 			minBytes = max(minBytes, 1)
 		}
 		noPartitions := len(f.partitions) == 0 && !f.session.Incremental()
@@ -86,21 +86,6 @@ func (c *call) onMiss() storage.Miss {
 	return storage.MissLoad
 }
 
-// wakeWhenLoaded wakes w when one of the downloads ends, until stop is called.
-func wakeWhenLoaded(w *storage.Waiter, loading []<-chan struct{}) (stop func()) {
-	stopped := make(chan struct{})
-	for _, loaded := range loading {
-		go func() {
-			select {
-			case <-loaded:
-				w.Wake()
-			case <-stopped:
-			}
-		}()
-	}
-	return func() { close(stopped) }
-}
-
 // park waits until the missing bytes are appended, a download ends or the deadline
 // passes. Shutdown and memory pressure end the wait early.
 func (f *fetchCall) park(missing int, deadline time.Time) error {
@@ -117,8 +102,8 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 		f.session.Watch(w)
 		defer f.session.Unwatch(w)
 	}
-	if len(f.loading) > 0 {
-		defer wakeWhenLoaded(w, f.loading)()
+	if f.downloads.any() {
+		defer f.downloads.watch(w, f.c.session)()
 	}
 	timer := time.NewTimer(deadline.Sub(start))
 	defer timer.Stop()

@@ -98,6 +98,7 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 	ctx := c.ctx
 	if isSearch(*p) {
 		ctx = storage.CountSearched(ctx, &searched)
+		ctx = storage.WithReader(ctx, c.session)
 	}
 	c.yield(func() { found, err = log.ListOffset(ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
 	if searched.Bytes > 0 {

@@ -79,9 +79,9 @@ type shareFetchCall struct {
 	positions  []*share.Position // of partitions
 	cut        bool              // a rate limit has kept records out of the response
 
-	miss    storage.Miss      // what to do about records that are only in the object store
-	loading []<-chan struct{} // downloads that the last scan is missing
-	missed  bool              // the last scan has left out such records, and started no download
+	miss      storage.Miss // what to do about records that are only in the object store
+	downloads downloads
+	missed    bool // the last scan has left out such records, and started no download
 }
 
 // sharePartition is the state of one partition of a ShareFetch.

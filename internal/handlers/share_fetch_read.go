@@ -88,7 +88,8 @@ func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
 // set if it reached a limit, so that waiting for appends would not help.
 func (f *shareFetchCall) scan() (found int, more bool) {
 	records := int64(f.req.MaxRecords)
-	f.miss, f.loading = f.c.onMiss(), nil
+	f.miss = f.c.onMiss()
+	f.downloads = downloads{}
 	f.missed = false
 	for i := range f.partitions {
 		p := &f.partitions[i]
@@ -125,7 +126,7 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 	case err != nil:
 		return err
 	case slice.Loading != nil:
-		f.loading = append(f.loading, slice.Loading)
+		f.downloads.add(slice)
 		return nil
 	case slice.Records == nil && read.Miss == storage.MissSkip:
 		f.missed = f.missed || p.Offset < share.ReadableEnd(slice.Offsets, read.Committed)

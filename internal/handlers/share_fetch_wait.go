@@ -29,7 +29,7 @@ func (f *shareFetchCall) await() error {
 			f.dropRevoked()
 			continue
 		}
-		atEnd := !more && !f.missed && len(f.loading) == 0
+		atEnd := !more && !f.missed && !f.downloads.any()
 		if done, err := f.acquire(found, atEnd); done || err != nil || f.missed || f.expired() {
 			return err
 		}
@@ -98,8 +98,8 @@ func (f *shareFetchCall) park(missing int, topicThrottle bucket.Throttle) {
 			f.limitBlockedWait(p)
 		}
 	}
-	if len(f.loading) > 0 {
-		defer wakeWhenLoaded(w, f.loading)()
+	if f.downloads.any() {
+		defer f.downloads.watch(w, f.c.session)()
 	}
 	changed, stop := f.session.Watch()
 	defer stop()

@@ -247,14 +247,8 @@ type Read struct {
 	// Miss selects what happens if the first batch is not on this machine.
 	Miss Miss
 
-	// Reader, if set, takes turns with others for records that must come from the disk.
+	// Reader, if set, takes turns with others for records that must come from the disk or the bucket.
 	Reader Reader
-}
-
-// Reader is a consumer's connection. Only Records.WriteTo calls it.
-type Reader interface {
-	Tenant() turns.Tenant
-	BeginWait(turns.Cause) (end func())
 }
 
 // Miss is the behavior of a read whose data must be retrieved from a remote store.
@@ -277,6 +271,8 @@ type Slice struct {
 	// Loading is set instead of Records after a miss with MissLoad. It is closed
 	// when reading again returns the data or the error.
 	Loading <-chan struct{}
+	// Queued says that the download behind Loading has to wait for a turn.
+	Queued bool
 }
 
 // Records refers to a range of whole batches in a log. The range stays readable

@@ -30,7 +30,7 @@ var (
 	requestSecondsDesc = metric.NewDesc("kaasd_tenant_request_seconds_total",
 		"Time that the broker spent on the tenant's requests.", "pool", "user")
 	waitSecondsDesc = metric.NewDesc("kaasd_tenant_wait_seconds_total",
-		"Time in which a request of the tenant waited for its turn at the cpu, the disk or the uploads.", resourceLabels...)
+		"Time in which a request of the tenant waited for its turn at the cpu, the disk, the uploads or the downloads.", resourceLabels...)
 	budgetUsageDesc = metric.NewDesc("kaasd_budget_usage",
 		"What all tenants hold of a resource, in bytes or as a count.", "resource")
 	budgetLimitDesc = metric.NewDesc("kaasd_budget_limit",

@@ -18,6 +18,9 @@
 //	fsyncs                   Slots            Whole of the log's main writer;       no effect
 //	                                          Urgent for an internal log; Own for
 //	                                          shared flushes and checkpoints
+//	a cluster's downloads    Slots            Whole of the reader, or else the      no effect
+//	                                          topic's owner; Urgent for a
+//	                                          coordinator; Own for merges
 //	decoders                 Slots            the connection's Tenant, or Own       no effect
 //
 // CPU and ByteQueue serve the tenant that has used the least for its weight (fair_queue.go). Disk and

@@ -18,4 +18,4 @@ var Urgent = Own("urgent")
 func Own(work string) Tenant { return Tenant{own: work} }
 
 // Whole returns the key that all client IDs of t share, without a weight.
-func (t Tenant) Whole() Tenant { return Tenant{Pool: t.Pool, User: t.User} }
+func (t Tenant) Whole() Tenant { return Tenant{Pool: t.Pool, User: t.User, own: t.own} }

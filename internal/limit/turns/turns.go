@@ -49,6 +49,18 @@ func (s *Slots) Release() {
 	s.release()
 }
 
+// Cancel removes a caller that waits. turn is its result of Acquire, and must not be closed yet. So
+// the owner of the Slots must keep calls of Release and Resize away meanwhile.
+func (s *Slots) Cancel(tenant Tenant, turn <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queues[tenant] = slices.DeleteFunc(s.queues[tenant], func(other chan struct{}) bool { return other == turn })
+	if len(s.queues[tenant]) == 0 {
+		delete(s.queues, tenant)
+		s.round = slices.DeleteFunc(s.round, func(other Tenant) bool { return other == tenant })
+	}
+}
+
 // Resize changes the number of slots to n. Callers keep the slots that they hold.
 func (s *Slots) Resize(n int) {
 	s.mu.Lock()

@@ -14,10 +14,11 @@ const (
 	ForCPU Cause = iota
 	ForDisk
 	ForUploads
+	ForDownloads
 	NumCauses
 )
 
-func (c Cause) String() string { return [...]string{"cpu", "disk", "uploads"}[c] }
+func (c Cause) String() string { return [...]string{"cpu", "disk", "uploads", "downloads"}[c] }
 
 // Observer is told about the waits of one connection.
 type Observer interface {
@@ -89,7 +90,7 @@ func (w *Waits) Waited(c Cause) Waited {
 
 // Waiting is a recent wait, as reports show it.
 type Waiting struct {
-	For   string  `json:"for"`   // cpu, disk or uploads
+	For   string  `json:"for"`   // cpu, disk, uploads or downloads
 	Share float64 `json:"share"` // see Waited
 }
 

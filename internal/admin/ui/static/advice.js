@@ -196,7 +196,12 @@ export async function advise(client, quota, status, bottlenecks) {
 
 /** @param {Waiting} waiting */
 export function explainWait(waiting) {
-  const resource = { cpu: "CPU", disk: "disk", uploads: "uploads to the object store" }[waiting.for];
+  const resource = {
+    cpu: "CPU",
+    disk: "disk",
+    uploads: "uploads to the object store",
+    downloads: "downloads from the object store",
+  }[waiting.for];
   const remedy = ". A higher quota does not shorten that. Limit the busiest tenant, or add capacity.";
   return h("p", {}, `It waits ${percent(waiting.share)} of the time for the broker's `, strong(resource), remedy);
 }

@@ -7,14 +7,13 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
 )
 
 const (
-	maxRunningLoads = 16
-	maxPendingLoads = 256 // running or queued
-	entryBytes      = 512 // estimated memory of an entry without its value
+	entryBytes = 512 // estimated memory of an entry without its value
 
 	// failureLifetime is how long reads that do not wait get the error of a failed load.
 	failureLifetime = time.Second
@@ -40,26 +39,29 @@ func (u usage) exceeds(limit usage) bool { return u.disk > limit.disk || u.memor
 
 // missError means that a value is not cached. Except with storage.MissSkip, retry is
 // closed when it is worth asking again.
-type missError struct{ retry <-chan struct{} }
+type missError struct {
+	retry  <-chan struct{}
+	queued bool // see storage.Slice.Queued
+}
 
 func (*missError) Error() string { return "not cached" }
 
 // cache is an LRU cache whose readers share loads. It evicts when a load starts, and
 // exceeds its limit only for entries that are in use.
 type cache[V cacheable] struct {
-	limit usage
-	grace time.Duration // an entry counts as in use for this long after a read
+	limit   usage
+	grace   time.Duration // an entry counts as in use for this long after a read
+	noTurns bool          // all readers count as one tenant, and none as waiting
 
 	ctx     context.Context // of the loads, which outlive the reads that start them
 	cancel  context.CancelFunc
-	running chan struct{} // semaphore
 	loaders sync.WaitGroup
 
 	mu       sync.Mutex
 	entries  map[cacheKey]*entry[V]
 	order    list.List // loaded and failed entries, least recently used first
 	used     usage
-	pending  int
+	loads    *loadQueue
 	wasted   time.Time     // when a value was last evicted without having been used
 	loadDone chan struct{} // closed and replaced whenever a load ends
 }
@@ -73,6 +75,7 @@ type entry[V cacheable] struct {
 	value V
 	err   error
 
+	load    *load // nil once it has ended
 	usage   usage
 	element *list.Element // nil while loading
 	readers int
@@ -80,20 +83,28 @@ type entry[V cacheable] struct {
 	touched time.Time // of the last read, or of the failure
 }
 
-func newCache[V cacheable](limit usage, grace time.Duration) *cache[V] {
+func newCache[V cacheable](limit usage, grace time.Duration, noTurns bool) *cache[V] {
 	c := &cache[V]{
-		limit: limit, grace: grace, entries: map[cacheKey]*entry[V]{},
-		running: make(chan struct{}, maxRunningLoads), loadDone: make(chan struct{}),
+		limit: limit, grace: grace, noTurns: noTurns, entries: map[cacheKey]*entry[V]{},
+		loads: newLoadQueue(), loadDone: make(chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
 
 // get returns a loaded entry, which the caller must release. disk is the space that load
-// needs. Unless miss is storage.MissWait, the error may be a *missError.
+// needs. Unless miss is storage.MissWait, the error may be a *missError. The load takes a turn
+// of the reader in ctx.
 func (c *cache[V]) get(ctx context.Context, key cacheKey, disk int64, miss storage.Miss, load func(context.Context) (V, error)) (*entry[V], error) {
+	reader := c.reader(ctx)
+	waiting := false
 	for {
-		e, err := c.acquire(key, disk, miss, load)
+		e, queued, err := c.acquire(reader, key, disk, miss, load)
+		if queued && miss == storage.MissWait && !waiting {
+			waiting = true
+			endWait := reader.BeginWait(turns.ForDownloads)
+			defer endWait()
+		}
 		if err == nil {
 			if err := e.await(ctx); err != nil {
 				e.release()
@@ -102,8 +113,12 @@ func (c *cache[V]) get(ctx context.Context, key cacheKey, disk int64, miss stora
 			return e, nil
 		}
 		missed, ok := errors.AsType[*missError](err)
-		if !ok || miss != storage.MissWait {
+		if !ok {
 			return nil, err
+		}
+		if miss != storage.MissWait {
+			missed.queued = queued && !c.noTurns
+			return nil, missed
 		}
 		select {
 		case <-missed.retry:
@@ -113,14 +128,25 @@ func (c *cache[V]) get(ctx context.Context, key cacheKey, disk int64, miss stora
 	}
 }
 
+func (c *cache[V]) reader(ctx context.Context) storage.Reader {
+	if c.noTurns {
+		return background{}
+	}
+	return readerIn(ctx)
+}
+
 // acquire is get without blocking. With storage.MissWait the entry may still be loading.
-func (c *cache[V]) acquire(key cacheKey, disk int64, miss storage.Miss, load func(context.Context) (V, error)) (*entry[V], error) {
+// queued reports whether its load lacks a slot, or even a place in the queue.
+func (c *cache[V]) acquire(
+	reader storage.Reader, key cacheKey, disk int64, miss storage.Miss, load func(context.Context) (V, error),
+) (_ *entry[V], queued bool, _ error) {
+	tenant := reader.Tenant().Whole()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.entries[key]
 	if e != nil && e.err != nil {
 		if miss != storage.MissWait && time.Since(e.touched) < failureLifetime {
-			return nil, e.err
+			return nil, false, e.err
 		}
 		c.unlink(e)
 		e = nil
@@ -130,30 +156,37 @@ func (c *cache[V]) acquire(key cacheKey, disk int64, miss storage.Miss, load fun
 		e.touched = time.Now()
 		c.order.MoveToBack(e.element)
 	case miss == storage.MissSkip:
-		return nil, &missError{}
+		return nil, false, &missError{}
 	case c.ctx.Err() != nil:
-		return nil, errClosed
-	case e == nil && c.pending >= maxPendingLoads:
-		return nil, &missError{c.loadDone}
-	case e == nil:
-		e = &entry[V]{cache: c, key: key, done: make(chan struct{})}
+		return nil, false, errClosed
+	case e != nil:
+		if !c.loads.want(e.load, tenant) {
+			return nil, true, &missError{retry: c.loadDone}
+		}
+	default:
+		l := newLoad()
+		if !c.loads.want(l, tenant) {
+			return nil, true, &missError{retry: c.loadDone}
+		}
+		e = &entry[V]{cache: c, key: key, done: make(chan struct{}), load: l}
 		c.entries[key] = e
-		c.pending++
-		c.loaders.Go(func() { c.fill(e, disk, load) })
+		c.loaders.Go(func() {
+			<-l.start
+			c.fill(e, disk, load)
+		})
 	}
+	queued = e.load != nil && !e.load.started()
 	if e.element == nil && miss == storage.MissLoad {
-		return nil, &missError{e.done}
+		return nil, queued, &missError{retry: e.done}
 	}
 	e.readers++
 	e.used = e.used || miss != storage.MissLoad
-	return e, nil
+	return e, queued, nil
 }
 
 func (c *cache[V]) fill(e *entry[V], disk int64, load func(context.Context) (V, error)) {
-	c.running <- struct{}{}
 	c.reserve(disk)
 	value, err := load(c.ctx)
-	<-c.running
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -166,7 +199,8 @@ func (c *cache[V]) fill(e *entry[V], disk int64, load func(context.Context) (V, 
 	c.used = usage{c.used.disk - disk + e.usage.disk, c.used.memory + e.usage.memory}
 	e.element = c.order.PushBack(e)
 	e.touched = time.Now()
-	c.pending--
+	c.loads.end(e.load)
+	e.load = nil
 	close(e.done)
 	close(c.loadDone)
 	c.loadDone = make(chan struct{})
@@ -218,7 +252,15 @@ func (c *cache[V]) unlink(e *entry[V]) {
 func (c *cache[V]) stats() (used usage, pending int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.used, c.pending
+	return c.used, c.loads.pending
+}
+
+// pendingOf returns the number of pending loads that count for the tenant of the reader in ctx.
+func (c *cache[V]) pendingOf(ctx context.Context) int {
+	tenant := c.reader(ctx).Tenant().Whole()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.loads.pendingOf(tenant)
 }
 
 // lastWaste returns when a value was last evicted without having been used.

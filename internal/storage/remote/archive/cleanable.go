@@ -81,7 +81,7 @@ func (c cleanable) Batches(s compact.Segment, from int64, _ []byte) iter.Seq2[re
 	return iterate(func(visit func(record.Batch) error) error {
 		segments, err := c.find(c.log.current.Load(), s)
 		if err == nil {
-			err = c.log.scanSegment(c.log.ctx, segments, from, visit)
+			err = c.log.scanSegment(c.log.forCompaction(c.log.ctx), segments, from, visit)
 		}
 		if errors.Is(err, errStop) {
 			return nil
@@ -95,7 +95,7 @@ func (c cleanable) Aborted(ctx context.Context, s compact.Segment) ([]storage.Ab
 	if _, err := c.find(m, s); err != nil {
 		return nil, err
 	}
-	txns, err := c.log.aborted(ctx, m, s.Base, s.Next, storage.MissWait, nil)
+	txns, err := c.log.aborted(c.log.forCompaction(ctx), m, s.Base, s.Next, storage.MissWait, nil)
 	return txns, c.staleOr(err)
 }
 

@@ -29,6 +29,12 @@
 //	                    CRC-32C of the first block, first timestamp, largest timestamp,
 //	                    first write, last write, first aborted offset, merge level
 //
+// # Downloads
+//
+// Blocks and indexes each have a cache, whose downloads are divided among tenants
+// (load_queue.go). A call's context says whose turns it takes (reader.go). Manifests, and
+// the small segments that a merge reads into memory, take no turns.
+//
 // # Concurrency
 //
 // Readers load the current manifest and take no lock of the log. Log.updating orders

@@ -82,9 +82,10 @@ func copyBlock(w io.Writer, r io.Reader, b block) ([]boundary, error) {
 }
 
 // readAhead starts loading the first blocks that end after offset from. It does nothing
-// if they would compete with blocks that readers are waiting for.
-func (l *Log) readAhead(segments []segment, from int64) {
-	_, pending := l.store.blocks.stats()
+// if they would compete with blocks that the reader's own tenant is waiting for. Other
+// tenants' blocks have their own turns.
+func (l *Log) readAhead(ctx context.Context, segments []segment, from int64) {
+	pending := l.store.blocks.pendingOf(ctx)
 	left := min(readAheadBlocks, maxRunningLoads-pending, int(l.store.o.CacheBytes/(8*blockBytes)))
 	if time.Since(l.store.blocks.lastWaste()) < crowdedFor {
 		left = min(left, crowdedReadAheadBlocks)
@@ -96,12 +97,12 @@ func (l *Log) readAhead(segments []segment, from int64) {
 		if s.next <= from {
 			continue
 		}
-		blocks, err := l.blocks(l.ctx, s, from, storage.MissLoad)
+		blocks, err := l.blocks(ctx, s, from, storage.MissLoad)
 		if err != nil {
 			return
 		}
 		for _, b := range blocks[:min(left, len(blocks))] {
-			if e, err := l.block(l.ctx, s, b, storage.MissLoad); err == nil {
+			if e, err := l.block(ctx, s, b, storage.MissLoad); err == nil {
 				e.release()
 			}
 		}

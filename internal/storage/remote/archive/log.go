@@ -76,7 +76,7 @@ func (s *Store) Open(ctx context.Context, o LogOptions) (*Log, error) {
 		}
 	}
 	l := &Log{store: s, o: o, id: wal.LogID{Topic: o.Partition.ID, Partition: o.Partition.Partition}, updating: make(chan struct{}, 1)}
-	l.ctx, l.cancel = context.WithCancel(retry.Background(context.Background()))
+	l.ctx, l.cancel = context.WithCancel(forMerges(retry.Background(context.Background())))
 	l.config.Store(&l.o.Config)
 	l.current.Store(m)
 	s.mu.Lock()

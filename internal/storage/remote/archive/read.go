@@ -16,10 +16,11 @@ import (
 // does not set Slice.Offsets. The batches come from one block. tail lists, in marker
 // order, at least the aborted transactions whose marker is not archived yet.
 func (l *Log) Read(ctx context.Context, r storage.Read, limit int64, tail []storage.AbortedTxn) (out storage.Slice, err error) {
+	ctx = l.forRead(ctx, r.Reader)
 	err = l.query(ctx, func(m *manifest) (err error) {
 		out, err = l.read(ctx, m, r, limit, tail)
 		if missed, ok := errors.AsType[*missError](err); ok {
-			out, err = storage.Slice{Loading: missed.retry}, nil
+			out, err = storage.Slice{Loading: missed.retry, Queued: missed.queued}, nil
 		}
 		return err
 	})
@@ -68,7 +69,7 @@ func (l *Log) blockAt(ctx context.Context, segments []segment, r storage.Read) (
 		e, err = l.block(ctx, segments[0], blocks[0], r.Miss)
 	}
 	if err == nil && r.Miss != storage.MissSkip {
-		l.readAhead(segments, blocks[0].next)
+		l.readAhead(ctx, segments, blocks[0].next)
 	}
 	return e, err
 }
@@ -122,7 +123,7 @@ func appendBegunBefore(found, txns []storage.AbortedTxn, offset int64) []storage
 func (l *Log) scanSegment(ctx context.Context, segments []segment, from int64, visit func(record.Batch) error) error {
 	blocks, err := l.blocks(ctx, segments[0], from, storage.MissWait)
 	for i := 0; err == nil && i < len(blocks); i++ {
-		l.readAhead(segments, blocks[i].next)
+		l.readAhead(ctx, segments, blocks[i].next)
 		err = l.scanBlock(ctx, segments[0], blocks[i], from, visit)
 	}
 	return err

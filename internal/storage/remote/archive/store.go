@@ -37,6 +37,7 @@ type Options struct {
 	MemoryBytes       int64         // limit.Budgets.IndexCache
 	RetentionInterval time.Duration // log.retention.check.interval.ms
 	GarbageDelay      time.Duration // cluster.gc.delay
+	NoTurns           bool          // tenants.turns excludes the disk: downloads start in order of arrival
 }
 
 // Store holds the cache and runs the background work of a broker's archived logs. It is
@@ -70,8 +71,8 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 	s := &Store{
 		o: o, log: log, logs: map[*Log]bool{}, retentionDue: newLogQueue(), mergeDue: newLogQueue(),
 		scanSlots: semaphore.NewWeighted(maxScans), mergeSlots: semaphore.NewWeighted(maxMerges),
-		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0),
-		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace),
+		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0, o.NoTurns),
+		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace, o.NoTurns),
 	}
 	s.SetGarbageDelay(o.GarbageDelay)
 	s.metrics = newMetrics(s, reg)
