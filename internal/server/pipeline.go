@@ -6,9 +6,23 @@ import "sync"
 // fall behind without bound if five of them wait 40 ms for each sync. So small responses may exceed
 // Options.MaxPipelined, while all of those together stay within a fraction of Options.RequestMemory.
 const (
-	maxSmallPipelined      = 1024
+	// maxSmallPipelined responses carry 200 requests per second through a commit of 5 s. With fewer, such a
+	// producer falls behind at a shorter delay. With more, it only has more unanswered requests when the disk
+	// stalls. The value is a guess.
+	maxSmallPipelined = 1024
+
+	// This memory comes on top of Options.RequestMemory, so a lower divisor adds to the broker's total. With a
+	// higher one, fewer light producers get a long pipeline. The value is a guess.
 	smallPipelinedFraction = 8
-	deliveryOverhead       = 1 << 10 // bytes
+
+	// deliveryOverhead estimates the bytes of a queued response apart from its payload and frame. If it is
+	// too high, pipelines are shorter than the memory allows. If it is too low, they exceed their fraction.
+	deliveryOverhead = 1 << 10
+
+	// A pipeline grows only while this fraction of what it holds stays free, so one takes at most two thirds
+	// of the memory. With a higher divisor, a few long pipelines leave less for other tenants' light producers.
+	// With a lower one, a single pipeline stays shorter although memory is free.
+	keepFreeDivisor = 2
 )
 
 // pipeline holds a connection's responses that wait for fsync. Its goroutine runs only
@@ -86,7 +100,7 @@ func (d *delivery) borrow(s *Server, earlier int) bool {
 	if d.frame != nil && d.frame.buffer != nil {
 		bytes += int64(len(d.frame.buffer.Bytes))
 	}
-	keepFree := int64(earlier) * bytes / 2
+	keepFree := int64(earlier) * bytes / keepFreeDivisor
 	if s.smallPipelined.Add(bytes)+keepFree > s.options.RequestMemory/smallPipelinedFraction {
 		s.smallPipelined.Add(-bytes)
 		return false

@@ -10,14 +10,21 @@ import (
 	"kaasd/internal/limit/turns"
 )
 
-// Unless tenants take turns, a connection yields the CPU after running this long: between
-// requests, and between the reads of a large frame (500 us is about 1 MiB).
+// Unless tenants take turns, a connection yields the CPU after running this long.
 const (
+	// requestSlice applies between requests. A new request waits that long for each busy connection. With
+	// less, a client that pipelines pays for a switch of goroutines after almost every request. A connection
+	// that pauses for as long counts as having waited. The value is a guess.
 	requestSlice = 50 * time.Microsecond
-	readSlice    = 500 * time.Microsecond
+
+	// readSlice applies between the reads of a large frame, and is about 1 MiB. With less, the largest request
+	// of a default client would queue behind all busy connections several times. With more, others wait longer
+	// for a larger frame.
+	readSlice = 500 * time.Microsecond
 )
 
-// writeSlice is the length of a turn inside a response.
+// writeSlice is the length of a turn inside a response. With more, a quiet tenant waits longer beside large
+// fetches. With less, those pay for more turns. The factor is a guess.
 const writeSlice = 2 * turns.Slice
 
 // largeWork is how long the server has recently taken for a Produce request above smallFrame.
@@ -33,9 +40,19 @@ type largeWork struct {
 }
 
 const (
-	largeWorkValid   = 20
+	// With largeWorkValid, small requests get long turns while large ones take at least a twentieth of the
+	// time. With more, a rare large request lengthens a flood's turns, which quiet tenants wait for. With less,
+	// the effect ends between the requests of a backfill that shares the CPU with others.
+	largeWorkValid = 20
+
+	// The average spans about largeWorkSamples requests. With fewer, it follows one preempted request. With
+	// more, it follows a new backfill later. The value is a guess.
 	largeWorkSamples = 8
-	maxLargeWork     = 5 * time.Millisecond // a longer request has usually been preempted
+
+	// A request that takes more than maxLargeWork has usually been preempted. It bounds the turn of a flood of
+	// small requests, and so a quiet tenant's wait. Beside requests that do take longer, a light producer gets
+	// less than an equal part. The value is a guess.
+	maxLargeWork = 5 * time.Millisecond
 )
 
 func (w *largeWork) observe(size int, work time.Duration, start time.Time) {

@@ -6,10 +6,17 @@ import (
 )
 
 const (
-	// A ByteQueue forgets a tenant that has sent nothing for forgetAfter, which it checks every
-	// second. Tenants beyond maxTenants share one part.
+	// A ByteQueue forgets a tenant that has sent nothing for forgetAfter. With less, a tenant that writes
+	// seldom finds the queue no longer Shared, and so a long backlog before it. With more, a lone tenant
+	// pays for a short backlog longer after the others have left. The value is a guess.
 	forgetAfter = 30 * time.Second
-	maxTenants  = 4096
+
+	// sweepInterval is how often Note visits all tenants to forget some, which is too slow for each request.
+	sweepInterval = time.Second
+
+	// Tenants beyond maxTenants share one part. It bounds the memory and the sweeps that clients can
+	// cause by inventing client IDs. The value is a guess.
+	maxTenants = 4096
 )
 
 // ByteQueue orders requests by their bytes as CPU does by their time: tenants get their parts by
@@ -30,7 +37,7 @@ func NewByteQueue(now time.Time) *ByteQueue {
 // Note records that a tenant is active. Call it for each request, before Charge, Pass and Push.
 func (q *ByteQueue) Note(t Tenant, now time.Time) {
 	at := now.Sub(q.epoch)
-	if at-q.swept >= time.Second {
+	if at-q.swept >= sweepInterval {
 		q.swept = at
 		maps.DeleteFunc(q.accounts, func(_ Tenant, a *account) bool {
 			return a.queue.len() == 0 && at-time.Duration(a.activeAt.Load()) >= forgetAfter

@@ -8,18 +8,28 @@ import (
 
 const (
 	// maxFlowCredit is how much of its equal part a connection can save. It covers the largest request
-	// of a client with default settings, so that a rare large record delays no later ones.
+	// of a client with default settings, so that a rare large record delays no later ones. With more, a
+	// connection that turns busy goes on passing for longer, and uses the overdraft that light ones need.
 	maxFlowCredit = 1 << 20 * byteCost
 
-	// maxOverdraft is how much all light connections of a tenant may pass between two turns.
+	// maxOverdraft is how much all light connections of a tenant may pass between two turns. The tenant
+	// exceeds its bound by as much, which other tenants then wait for. With less, its light producers stop
+	// sooner when the disk stalls. The value is a guess.
 	maxOverdraft = 1 << 20 * byteCost
 
 	// A request may take only this fraction of the overdraft that is left, which keeps the rest for
-	// smaller ones.
+	// smaller ones. So none above 256 KiB passes, and twice the divisor would halve that. At 1, a single
+	// request could leave nothing for the tenant's other light connections.
 	overdraftDivisor = 4
 
+	// While a tenant is far beyond its bound, light connections may pass this fraction of what the disk
+	// writes for it. With a higher divisor, they fall behind at a lower rate. With a lower one, the excess
+	// takes longer to write, and at 1 it need never shrink. The value is a guess.
+	repayDivisor = 8
+
 	// Only a turn that is this many times shorter than the average overtakes others. The times of equal
-	// requests vary, and ordering by that noise would only make some of them wait for several rounds.
+	// requests vary, and with a lower ratio that noise would make some of them wait for several rounds.
+	// With a higher one, more short requests, such as heartbeats, wait for a whole round of long ones.
 	overtakeRatio = 4
 )
 
@@ -96,11 +106,11 @@ func (q *connQueue) pass(flow *Flow, cost time.Duration) bool {
 }
 
 // repay advances the clock for work that was admitted earlier, and wakes the connections that may then
-// pass. They take at most an eighth of it, so the tenant still gets room soon.
+// pass. They take only a fraction of it, so the tenant still gets room soon.
 func (q *connQueue) repay(cost time.Duration) {
 	part := cost / time.Duration(q.len()+1)
 	q.clock += part
-	q.overdraft = max(q.overdraft-cost/8, 0)
+	q.overdraft = max(q.overdraft-cost/repayDivisor, 0)
 	q.waiting = slices.DeleteFunc(q.waiting, func(conn *Conn) bool {
 		if !q.pass(conn.flow, conn.cost) {
 			conn.end += part // or its turn would not advance the clock

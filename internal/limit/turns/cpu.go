@@ -8,29 +8,41 @@ import (
 )
 
 const (
-	// Slice is the length of a turn. A new request waits for half of it on average, and each turn
-	// costs a few microseconds.
+	// Slice is the length of a turn. A new request waits for half of it on average, so a quiet tenant's
+	// latency grows with it. Each turn costs a few microseconds, so shorter ones lose throughput.
 	Slice = 200 * time.Microsecond
 
 	// maxCost bounds the charge for one turn. Work is measured by the clock, so a longer turn has
-	// usually waited for the disk or been preempted.
+	// usually waited for the disk or been preempted, which Go does after 10 ms. With a higher bound, a
+	// tenant pays for more of such waits. With a lower one, long requests get more than their weight.
 	maxCost = 10 * time.Millisecond
 
 	// The processors count as saturated for saturatedFor after a loadWindow in which requests took
-	// saturatedLoad of their time. One connection cannot reach that on two processors.
-	loadWindow    = 10 * time.Millisecond
+	// saturatedLoad of their time.
+	//
+	// A new flood runs without turns for up to a loadWindow. In a much shorter one, a few requests that
+	// end together look like saturation. The value is a guess.
+	loadWindow = 10 * time.Millisecond
+	// At 0.5, one connection would start turns on two processors, and turns cost up to a fifth of the
+	// throughput. Near 1 they might never start, because the broker's other work is not counted.
 	saturatedLoad = 0.6
-	saturatedFor  = time.Second
+	// With less, turns stop at each pause of a flood, and its next burst delays everyone. With more, they
+	// go on costing throughput after it. The value is a guess.
+	saturatedFor = time.Second
 
 	// A tenant counts as active for this long after a request. That spans the heartbeats and long
-	// polls of an ordinary consumer.
+	// polls of an ordinary consumer. With less, each of those would find no turns, and wait behind the
+	// flood. With more, a busy tenant pays for turns longer after the others have fallen silent.
 	activeFor = 5 * time.Second
 
-	// A poll of the network starts one Slice for this many processors. One goroutine polls, and could
-	// not feed a large machine with single turns. A new request waits an eighth of a Slice longer.
+	// A poll of the network starts one Slice for this many processors, and at least one. One goroutine
+	// polls, and with a higher value it could not feed a large machine. A new request waits an eighth of
+	// a Slice longer, and more with a lower value. It has no effect on up to 8 processors.
 	processorsPerSlice = 8
 
-	// hogTime is just below the time for which Go lets a goroutine run before it preempts it.
+	// hogTime is just below the 10 ms for which Go lets a goroutine run before it preempts it. Above
+	// that, dispatch would not notice one such goroutine, and connections would starve beside it. Much
+	// lower, any short delay would start many turns at once, which a new request must wait for.
 	hogTime = 8 * time.Millisecond
 )
 

@@ -9,24 +9,73 @@ import (
 
 const (
 	// queueDelay is how long the disk needs for the steps in its queue, apart from its own latency.
-	// An fsync waits for that queue about three times.
+	// An fsync waits for that queue about three times, so a quiet tenant's synced write grows with it.
+	// With much less, the disk falls idle whenever a goroutine is late with the next step.
 	queueDelay = 10 * time.Millisecond
-	maxLatency = 50 * time.Millisecond // more is a stall, or the queue of another program
+
+	// The queue also covers this many latencies. With one, steps that take only the latency would measure
+	// about the rate that was assumed, and it would barely rise. More lengthen each fsync on a distant disk.
+	queuedLatencies = 2
+
+	// A step that takes more than maxLatency has met a stall, or the queue of another program. With a higher
+	// bound, those lengthen the queue more. With a lower one, a disk that is that far away is not filled.
+	maxLatency = 50 * time.Millisecond
 
 	// Cloud volumes count up to 256 KiB as one operation, so a smaller step would waste their limit.
+	// A larger one lengthens the shortest queue, of minDepth steps, which is 26 ms at 20 MB/s.
 	minStep = 256 << 10
+	// maxStep matters only above about 1.6 GB/s, or on a distant disk. Larger steps there make turns coarser,
+	// and let logs collect more before an early write. Smaller ones take more calls. The value is a guess.
 	maxStep = 4 << 20
 
-	minDepth   = 2 // one step keeps the disk busy while the next one starts
-	usualDepth = 4 // steps grow before their number does
-	maxDepth   = 32
+	// One step keeps the disk busy while the next one starts. More lengthen the queue of a slow disk.
+	minDepth = 2
+	// Steps grow before their number does. With a higher usualDepth, the same queue has smaller steps, and
+	// takes more calls. With a lower one, a tenant waits longer for a slot. It is also the depth at the
+	// start, and the fewest steps of a sample. The value is a guess.
+	usualDepth = 4
+	// Each step in progress blocks a thread. With a lower maxDepth, files that have less than a step
+	// each cannot fill a fast or distant disk. The value is a guess.
+	maxDepth = 32
 
-	assumedRate = 128 << 20 // bytes per second, until the disk has been measured
-	cacheRate   = 20 << 30  // a faster step has not reached the disk
+	// assumedRate is in bytes per second, until the disk has been measured. With more, a first backfill
+	// puts more at risk on a slow disk. With less, it waits on a fast one. The value is a guess.
+	assumedRate = 128 << 20
+	// A step that is faster than cacheRate has not reached the disk, and is not measured. With a higher
+	// value, such steps inflate the rate. With a lower one, a fast disk's real steps are ignored.
+	cacheRate = 20 << 30
 
-	sampleTime    = 100 * time.Millisecond
+	// sampleTime is how long the disk is busy for one estimate. Longer samples follow a change of speed
+	// later, and in shorter ones a single fsync looks like a slow disk. The value is a guess.
+	sampleTime = 100 * time.Millisecond
+	// Until the rate first falls, earlySampleTime is enough to raise it. With whole samples, the rate rose
+	// barely as fast as a producer's backlog. Much shorter ones would take a burst for the disk's rate.
+	earlySampleTime = sampleTime / 4
+
+	// A sample multiplies the rate by at most maxRise, so that one burst into the disk's cache changes little.
+	// With less, a fast disk's producers wait for more samples after a start.
+	maxRise = 2
+	// A sample of slow steps leaves at least leftAfterSlowSteps of the rate. With less, one stall stops the
+	// producers. With more, the queue stays long for more samples after the disk has slowed down.
+	leftAfterSlowSteps = 1.0 / 2
+	// Full slots without slow steps may be only one burst, so such a sample leaves leftAfterFullSlots. Tenants
+	// keep up to half of their limit unwritten, so half the rate would stop them on a disk that keeps up.
+	// At 1, a rate that is slightly too high would stay.
+	leftAfterFullSlots = 7.0 / 8
+
+	// DiskSpeed.Tenants is a moving average of about tenantSamples. With one, a short write of a small tenant
+	// would halve the part of a large one. With many, a part follows a second backfill late.
+	tenantSamples = 4
+
+	// A busy disk's queue runs empty once per probeInterval, to measure the latency. More frequent probes
+	// cost throughput, and rarer ones follow a change later. The value is a guess.
 	probeInterval = time.Second
+	// The latency is taken from the last keptLatencies probes. More follow a change later, and with fewer, a
+	// short disturbance spoils all of them. The value is a guess.
 	keptLatencies = 5
+	// Most errors are too high, because an fsync or a readahead was in the queue. So the latency is the one a
+	// quarter of the way up from the shortest. With a higher divisor, one lucky probe would shorten the queue.
+	latencyRankDivisor = 4
 )
 
 // Disk is a set of Slots for large reads and writes, which callers divide into steps. Small and
@@ -178,7 +227,7 @@ func (d *Disk) isSampleComplete() bool {
 	if !d.lowered {
 		// The disk may be many times faster than assumed, and producers fill their backlog meanwhile.
 		// So a short sample is enough if it raises the rate.
-		enough = max(sampleTime/4, s.busy)
+		enough = max(earlySampleTime, s.busy)
 	}
 	return float64(s.bytes) >= d.speed.Rate*enough.Seconds()
 }
@@ -190,11 +239,9 @@ func (d *Disk) lowestRate(target time.Duration) float64 {
 	case d.isFirstSample():
 		return d.speed.Rate
 	case s.took/time.Duration(s.steps) > target:
-		return d.speed.Rate / 2
+		return d.speed.Rate * leftAfterSlowSteps
 	case s.waited:
-		// The slots were full, but perhaps only during one burst. Tenants keep up to half of their limit
-		// unwritten, so half the rate would stop them on a disk that keeps up.
-		return d.speed.Rate * 7 / 8
+		return d.speed.Rate * leftAfterFullSlots
 	default:
 		return d.speed.Rate // a disk with little to do shows only that it is at least this fast
 	}
@@ -204,13 +251,12 @@ func (d *Disk) lowestRate(target time.Duration) float64 {
 func (d *Disk) applySample() {
 	s := d.sample
 	if n := len(d.latencies); n > 0 {
-		// Most errors are too high: an fsync or a readahead was in the queue.
-		d.speed.Latency = slices.Sorted(slices.Values(d.latencies))[n/4]
+		d.speed.Latency = slices.Sorted(slices.Values(d.latencies))[n/latencyRankDivisor]
 	}
-	target := queueDelay + 2*d.speed.Latency
+	target := queueDelay + queuedLatencies*d.speed.Latency
 
 	measured := float64(s.bytes) / s.busy.Seconds()
-	rate := min(max(measured, d.lowestRate(target)), d.speed.Rate*2) // one stall or burst changes little
+	rate := min(max(measured, d.lowestRate(target)), d.speed.Rate*maxRise)
 	d.lowered = d.lowered || rate < d.speed.Rate
 	d.speed.Rate = rate
 
@@ -225,7 +271,6 @@ func (d *Disk) applySample() {
 	for _, bytes := range s.byTenant {
 		most = max(most, bytes)
 	}
-	// An average, or one short write of a small tenant would halve the part of a large one.
-	d.speed.Tenants += (float64(s.bytes)/float64(most) - d.speed.Tenants) / 4
+	d.speed.Tenants += (float64(s.bytes)/float64(most) - d.speed.Tenants) / tenantSamples
 	d.sample = diskSample{byTenant: map[Tenant]int64{}}
 }

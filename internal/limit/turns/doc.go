@@ -29,6 +29,42 @@
 // CPU, ByteQueue and the backlog then divide a tenant's part equally among its connections
 // (conn_queue.go). A Flow is what one connection has used of that part.
 //
+// # Why a producer waits
+//
+// A Produce request meets these stages in order. Paths are under internal/, and the last column is what
+// kaasd quota top shows.
+//
+//	stage        it waits while                                   decided in                   shown as
+//	1 throttle   a token bucket is in debt                        quota                        THROTTLED
+//	2 CPU        the processors are saturated, another tenant     CPU.Take                     cpu
+//	             is active, and it has just had a turn or its
+//	             tenant has used more than the others
+//	3 admission  its tenant is ahead of the disk                  backlog/admission.go         disk
+//	             or the uploads have no room                      storage/remote/admission.go  uploads
+//	4 memory     the budget for requests is used up               server/mempool               nothing
+//	5 decoder    it is compressed, and all decoders are busy      codec/record/pool.go         cpu
+//	6 pipeline   too many responses of its connection await a     server/pipeline.go           nothing
+//	             sync or an upload; that stops the next request
+//
+// A topic rule is a further throttle, which acts once the request has been read.
+//
+// The queues above protect other tenants. Within a tenant, a stage would give each connection one request
+// per round, of 300 bytes or of 1 MB, and a light producer would fall ever further behind its team's
+// backfill. Five mechanisms prevent that. At stage 1, equal parts (quota/equal_part.go) spare it the debt
+// that heavy connections have put on a shared limit. At stage 2, largeWork (server/yield.go) lets its small
+// requests run for as long as one large request does. At stage 3, the credit of its Flow (conn_queue.go)
+// lets them pass the requests that wait. At stage 5, smallSlot gives its batches a decoder that no large
+// batch takes. At stage 6, delivery.borrow lets more of its responses await the same sync. One cannot serve
+// for all, because each stage runs short by itself and in its own unit: a rate, processor time, unwritten
+// bytes, decoders, responses. Credit in bytes, for example, is earned only as the disk or the uploads serve
+// the tenant, and says nothing about a CPU that compressed batches saturate while the disk is idle. The
+// producer is as slow as its slowest stage, so it needs all five.
+//
+// # Constants
+//
+// Each tuning constant says what goes wrong if it is much higher or lower. "A guess" means that no
+// measurement is known that favors the value over half or twice as much.
+//
 // # A backfill
 //
 // A disk writes 60 MB/s, and the flush interval is a second. The tenant ads offers 120 MB/s, and the

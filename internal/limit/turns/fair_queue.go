@@ -8,13 +8,19 @@ import (
 )
 
 const (
-	// maxCredit is how much unused time a tenant keeps. It covers a quiet tenant's burst of requests.
+	// maxCredit is how much unused time a tenant keeps. It covers a quiet tenant's burst of requests,
+	// which would otherwise wait like a flood. A tenant that becomes busy goes ahead of all others until
+	// its credit is spent, so their wait grows with it. The value is a guess.
 	maxCredit = 2 * time.Millisecond
 
-	// maxWeightRatio bounds the effect of weights, so that a light tenant keeps a usable part.
+	// maxWeightRatio bounds the effect of weights, so that a light tenant keeps a usable part. After each
+	// of its turns, it waits for up to this many of a heavy tenant's, also with a heartbeat. A lower bound
+	// overrides more of the operator's weights. The value is a guess.
 	maxWeightRatio = 10
 
-	// maxFactor bounds what a turn is charged, as a multiple of its cost, and so an account's debt.
+	// maxFactor bounds what a turn is charged, as a multiple of its cost, and so an account's debt: with
+	// maxCost, a second. Only client IDs without a login reach it. With a higher bound, each of many busy
+	// IDs waits longer. With a lower one, fewer IDs suffice to get more than one tenant's part.
 	maxFactor = 100
 )
 

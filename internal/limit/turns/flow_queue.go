@@ -2,7 +2,9 @@ package turns
 
 import "time"
 
-// byteCost puts bytes on the scale of a fairQueue, so that maxCredit is 1 MB.
+// byteCost puts bytes on the scale of a fairQueue, so that maxCredit is 1 MB and a Slice is 100 kB.
+// Twice the cost would halve both, and so what a quiet tenant may upload without a wait. The limits of a
+// connQueue are multiples of it, and would stay the same in bytes.
 const byteCost = 2 * time.Nanosecond
 
 func costOf(bytes int64) time.Duration { return time.Duration(bytes) * byteCost }

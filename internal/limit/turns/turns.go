@@ -6,7 +6,9 @@ import (
 )
 
 // maxUrgentRun is how many urgent callers are served in a row while a tenant waits. It keeps
-// callers that alternate from taking the only slot forever.
+// callers that alternate from taking the only slot forever. With more, all tenants together get
+// fewer slots beside steady urgent work. With fewer, a burst of that work waits for more of them.
+// The value is a guess.
 const maxUrgentRun = 4
 
 // Slots is a semaphore that serves waiting tenants round-robin, and each tenant's callers in

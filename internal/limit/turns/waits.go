@@ -26,7 +26,8 @@ type Observer interface {
 	BeginWait(Cause) (end func())
 }
 
-// minShare is the shortest Waiting. On a busy broker, everyone waits now and then.
+// minShare is the shortest Waiting. On a busy broker, everyone waits now and then, so a lower
+// one would mark every client. A higher one would hide waits that clients notice. It only affects reports.
 const minShare = 0.05
 
 // waitWindow is the period of Waited.Share. It is that of the rates and throttles shown beside it.

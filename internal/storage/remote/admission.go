@@ -8,17 +8,27 @@ import (
 
 const (
 	// maxPassingRequest is the largest request with which a quiet tenant or a light connection passes
-	// those that wait. A larger one is the next to go.
+	// those that wait. A larger one is the next to go. With a higher value, a backfill's requests pass too
+	// whenever its tenant has credit, and lengthen the backlog. With a lower one, more of a quiet tenant's
+	// requests wait for room. A connection's own credit covers no larger request either; see turns.FlowQueue.
 	maxPassingRequest = 256 << 10
 
-	// maxUnsealed objects wait for an upload before producers do. More would only add to the delay.
+	// maxUnsealed objects wait for an upload before producers do. More would only add to the delay. With
+	// fewer, uploads that end together would find no full object to go on with. The value is a guess.
 	maxUnsealed = 3
 
+	// This fraction of the upload buffers is left to quiet tenants and light connections. With a higher
+	// divisor, requests that were admitted together fill it sooner, and everyone then waits. With a lower
+	// one, a backfill has less in flight. The value is a guess.
+	reserveDivisor = 16
+
 	// Requests that have waited go at fullPace bytes per second at most, so that their appends
-	// count before the whole queue is admitted.
+	// count before the whole queue is admitted. A faster pace overshoots the room by more. A much
+	// slower one would limit the throughput. The value is a guess.
 	fullPace = 4e9
 
-	// paceSlack keeps late timers from lowering the pace.
+	// paceSlack keeps late timers from lowering the pace, so it must exceed their usual delay of about a
+	// millisecond. After a pause, requests for that long go at once, so more allows larger bursts.
 	paceSlack = 2 * time.Millisecond
 )
 
@@ -95,7 +105,7 @@ func (w *writer) hasRoom() bool {
 // The caller holds mu.
 func (w *writer) almostFull() bool {
 	buffers := w.session.store.o.bufferBytes()
-	return w.memory >= buffers-buffers/16 || w.checkpointsBehind()
+	return w.memory >= buffers-buffers/reserveDivisor || w.checkpointsBehind()
 }
 
 // fillsSoon reports whether a single tenant's requests wait for earlier objects, and will then fill the

@@ -8,24 +8,40 @@ import (
 )
 
 const (
-	// At fullWindow every upload can carry a full object, so a window from there up limits nothing.
-	// The margin up to maxWindow absorbs single slow uploads.
-	minWindow  = 4 << 20
-	fullWindow = maxUploads * wal.ObjectBytes
-	maxWindow  = fullWindow * 3 / 2
+	// minWindow is what every producer waits for on a very slow link: a second at 4 MB/s. With much less, a
+	// few requests would fill the window, and uploads would no longer overlap. The value is a guess.
+	minWindow = 4 << 20
 
-	// An upload may take minUploadTarget, so that all of them run in parallel. It may also
-	// take targetLatencies times the store's latency, so that this costs a tenth of its time at most.
+	// At fullWindow every upload can carry a full object, so a window from there up limits nothing.
+	fullWindow = maxUploads * wal.ObjectBytes
+	// The margin up to maxWindow absorbs four slow uploads. Without it, each of those would start the pacing.
+	// With more, the window takes more uploads to shrink after the link has slowed down.
+	maxWindow = fullWindow * 3 / 2
+
+	// An upload may take minUploadTarget, so that all of them run in parallel. On a saturated link, that is
+	// about what a quiet tenant waits, so its wait grows with it. With less, fewer uploads overlap, and the
+	// checkpoints take more of the link.
 	minUploadTarget = maxUploads * defaultWALInterval
+	// An upload may also take targetLatencies times the store's latency, so that this costs a tenth of its time
+	// at most. That decides above a latency of 20 ms. A quiet tenant's wait then grows with the factor, and a
+	// lower one costs more of the throughput.
 	targetLatencies = 10
 
 	// The store's latency is the median time of the last latencySamples objects below smallObject.
-	// It is unknown after latencyValid without one.
-	smallObject    = 64 << 10
+	//
+	// A larger object's transfer would count as latency, and widen the window. With a lower smallObject, fewer
+	// batches can serve as a probe. The value is a guess.
+	smallObject = 64 << 10
+	// The median of latencySamples ignores three slow uploads. More follow a change of the store later.
 	latencySamples = 7
-	latencyValid   = 30 * time.Second
+	// The latency is unknown after latencyValid without a sample, and the window then limits nothing. With more,
+	// a store that has become slow is taken for a full link for longer, which costs throughput. It must be well
+	// above probeOtherwise, or the window would open between two probes.
+	latencyValid = 30 * time.Second
 
-	// Under load no object is small, so a small batch gets its own after this long.
+	// Under load no object is small, so a small batch gets its own after this long. Each probe is a billed PUT.
+	// With rarer ones, a change of the latency takes longer to reach the median, which matters most while the
+	// window holds requests back. Both values are guesses.
 	probeWhileLimited = time.Second
 	probeOtherwise    = 10 * time.Second
 )

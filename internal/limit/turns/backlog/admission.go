@@ -9,22 +9,54 @@ import (
 )
 
 const (
-	// MinBytes is what any tenant may have unsynced, however slow the disk is.
+	// MinBytes is what any tenant may have unsynced, however slow the disk is. It holds a few requests of a
+	// client with default settings. With less, ordinary bursts wait. With more, each busy tenant puts more
+	// at risk on a slow disk, and many of them exceed Options.MaxUnwrittenBytes further.
 	MinBytes = 4 << 20
+
 	// maxLateBytes is the most that a tenant may have unsynced while one of its syncs is late. It does
-	// not depend on early writes, which some file systems ignore and some disks only cache.
+	// not depend on early writes, which some file systems ignore and some disks only cache. With more, such
+	// a sync has more to write. With less, a modest tenant waits when others make its sync late. The value
+	// is a guess.
 	maxLateBytes = 16 << 20
 
-	// assumedWriters is how many tenants may be filling the memory before any has started a write.
-	assumedWriters = 8
-
-	// MinSlack keeps a short flush interval from holding back producers on a disk that keeps up.
+	// A tenant may have unwritten what the disk writes for it in this fraction of the flush interval, and its
+	// sync may be as late. With a higher divisor, shorter bursts wait. With a lower one, records stay unsynced
+	// for longer.
+	slackDivisor = 2
+	// MinSlack keeps a short flush interval from holding back producers on a disk that keeps up. With more,
+	// such an interval shortens the time at risk even less. The value is a guess.
 	MinSlack = 250 * time.Millisecond
 
+	// From this fraction of its limit, even a tenant's small runs are written early. With a higher divisor,
+	// that costs the disk more small operations. At 1, the writes would begin only when producers already wait.
+	earlyDivisor = 2
+
+	// Memory is scarce from this fraction of Options.MaxUnwrittenBytes. Early writes then begin as if it were
+	// divided among assumedWriters, which is how many tenants may be filling it before any has started a write.
+	// If either is higher, small writes begin sooner. If it is lower, many tenants that each stay below their
+	// own limit can fill the memory before the disk begins. Both values are guesses.
+	scarceDivisor  = 2
+	assumedWriters = 8
+
+	// With the large requests that are still being read, a tenant may reach burstFactor times its limit. At 1,
+	// a few slow senders would stop their tenant on an idle disk. With more, a backfill that starts on many
+	// connections puts more at risk.
+	burstFactor = 2
+
+	// From excessPercent of its limit, a tenant's next turn is far away, so writes earn its light connections
+	// credit instead. Near 100, that would add to each ordinary turn. If it is much higher, they stop for the
+	// last part of an excess.
+	excessPercent = 150
+
 	// ReserveTime is how long a request keeps its reservation after its wait. A slow sender then loses it.
+	// With more, such a sender holds up its tenant for longer. With less, a request may still be arriving when
+	// its room is given to the next. The value is a guess.
 	ReserveTime = 250 * time.Millisecond
 
-	// A request above instantBytes takes so long to read that those of other connections are admitted meanwhile.
+	// A request above instantBytes takes so long to read that those of other connections are admitted meanwhile,
+	// so it counts before its appends. With a higher value, connections that start together overshoot by more.
+	// With a lower one, more requests pay for a timer. The value is a guess.
 	instantBytes = 64 << 10
 )
 
@@ -47,19 +79,19 @@ func (b *Backlog) bounds() bounds {
 		return max(int64(min(ofDisk, float64(ofMemory))), MinBytes)
 	}
 	each := among(max(b.writing, b.held, 1))
-	limits := bounds{DiskSpeed: speed, unwritten: each, early: each / 2, late: b.LateAfter()}
+	limits := bounds{DiskSpeed: speed, unwritten: each, early: each / earlyDivisor, late: b.LateAfter()}
 	if b.held == 0 && b.unwritten < o.MaxUnwrittenBytes {
 		// Dividing memory that is not scarce would stop a tenant whenever another one starts a write.
 		limits.unwritten = among(1)
-		if b.unwritten >= o.MaxUnwrittenBytes/2 {
-			limits.early = min(each, among(assumedWriters)) / 2
+		if b.unwritten >= o.MaxUnwrittenBytes/scarceDivisor {
+			limits.early = min(each, among(assumedWriters)) / earlyDivisor
 		}
 	}
-	limits.burst = 2 * max(int64(ofDisk), limits.unwritten)
+	limits.burst = burstFactor * max(int64(ofDisk), limits.unwritten)
 	return limits
 }
 
-func (o *Options) slack() time.Duration { return max(o.FlushInterval/2, MinSlack) }
+func (o *Options) slack() time.Duration { return max(o.FlushInterval/slackDivisor, MinSlack) }
 
 // LateAfter returns the age from which a batch should have been synced.
 func (b *Backlog) LateAfter() time.Duration {
@@ -174,7 +206,7 @@ func (b *Backlog) admitWaiting(a *account, limits bounds) {
 // limit. That can take many seconds, after a burst on many connections or when the disk slows down.
 // The caller holds mu.
 func (b *Backlog) repayExcess(a *account, written int64) {
-	if a.unwritten >= b.bounds().unwritten*3/2 {
+	if a.unwritten >= b.bounds().unwritten*excessPercent/100 {
 		a.waiting.Repay(written)
 	}
 }

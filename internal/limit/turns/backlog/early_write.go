@@ -1,7 +1,13 @@
 package backlog
 
-// EarlySteps is the number of steps from which a log is written without waiting for its sync.
+// EarlySteps is the number of steps from which a log is written without waiting for its sync. With more,
+// each log leaves more for its fsync, which puts all of that in the disk's queue at once. With fewer, logs of
+// modest tenants are written early too, which costs operations. The value is a guess.
 const EarlySteps = 4
+
+// The negligible runs of a tenant together stay below this fraction of bounds.early. With a higher divisor, a
+// light producer's requests are written one by one. At 1, they alone could keep their tenant at that level.
+const negligibleDivisor = 8
 
 func (r *run) isLarge(limits bounds) bool { return r.unwritten >= EarlySteps*limits.Step }
 
@@ -10,8 +16,7 @@ func (a *account) writesAllEarly(limits bounds) bool { return a.unwritten >= lim
 // isNegligible reports whether the run is so small that all such runs of its tenant hardly add to the
 // backlog. Writing those early would cost the disk an operation for each request of a light producer.
 func (r *run) isNegligible(limits bounds) bool {
-	const fraction = 8
-	return r.unwritten < min(limits.early/fraction/int64(r.account.runs.Len()), limits.Step)
+	return r.unwritten < min(limits.early/negligibleDivisor/int64(r.account.runs.Len()), limits.Step)
 }
 
 // offer queues the run for an early write, unless its log is about to be written anyway.

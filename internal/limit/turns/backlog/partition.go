@@ -9,7 +9,8 @@ import (
 )
 
 // MaxRuns is the number of a log's runs from which further client IDs of a user share one account.
-// An anonymous client could otherwise add a run with each request.
+// An anonymous client could otherwise add a run with each request, and each append searches them all.
+// With fewer, a quiet client ID sooner shares the account of a busy one. The value is a guess.
 const MaxRuns = 32
 
 // Log is what the rules need of a log. Except for WriteEarly, its methods may be called with

@@ -12,12 +12,14 @@ const (
 	maxRunningLoads = 16
 
 	// Loads that began together hold their slots until they all end: 1.7 s for 16 blocks at 40 MB/s.
-	// So there are spareLoads further slots, for tenants that run fewer than fewLoads.
+	// So there are spareLoads further slots, for tenants that run fewer than fewLoads. They serve two such
+	// tenants at once. With more, each download gets less of the link. Both values are guesses.
 	spareLoads = 4
 	fewLoads   = 2
 
 	// maxPendingLoads bounds the loads that run or wait, which are 1 GiB of blocks. A tenant that has
-	// few of those may also take one of sparePlaces; see hasPlace.
+	// few of those may also take one of sparePlaces; see hasPlace. With fewer of these, a few new
+	// replays would lock out a quiet tenant until enough loads have ended.
 	maxPendingLoads = 256
 	sparePlaces     = 64
 )
