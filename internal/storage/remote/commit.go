@@ -35,7 +35,8 @@ func (w *writer) commit(ready []*pending) bool {
 	head := w.head.object + int64(len(ready)) // only this goroutine changes the head
 	var cleanup []kv.Op
 	if len(ready) > 0 && w.fast.newest > w.head.object {
-		cleanup = append(cleanup, wal.DeleteCopies(w.session.Incarnation, head))
+		// No key names an object that the head had passed when it was written, so none is left below.
+		cleanup = append(cleanup, wal.DeleteCopies(w.session.Incarnation, w.head.object+1, head))
 	}
 	fast := w.collectCopies(head)
 	ok := true

@@ -31,7 +31,8 @@
 //  3. The high watermarks advance, and readers get the copies from memory.
 //  4. An object with copies is sealed after a second, or at the usual time once it holds a
 //     batch without a copy, or Sync or a checkpoint waits for it.
-//  5. The transaction that moves the head past all objects of a value deletes the value.
+//  5. The transaction that moves the head past all objects of a value deletes the value. Its
+//     range begins after the old head, because etcd visits deleted keys until it compacts them.
 //
 // A log thus has two ends. Wait and readers use the high watermark. Sync and checkpoints use
 // tail.end, up to which the head covers the log.

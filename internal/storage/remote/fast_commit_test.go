@@ -115,6 +115,38 @@ func TestSmallBatchIsCommittedThroughEtcd(t *testing.T) {
 	})
 }
 
+// etcd visits the deleted keys of a range too, of which it can hold ten minutes.
+func TestEachCopyIsInOneDeletedRange(t *testing.T) {
+	simulateFast(t, func(c *cluster) {
+		n := c.startTimed()
+		l := n.own(0)
+		deletions := map[string]int{}
+		n.kv.SetHook(func(call kvtest.Call) fault.Fault {
+			for _, op := range call.Txn.Then {
+				if op.End == "" && strings.HasPrefix(op.Key, wal.CopiesPrefix(n.name)) {
+					deletions[op.Key] = 0
+				}
+				for key := range deletions {
+					if op.Key <= key && key < op.End {
+						deletions[key]++
+					}
+				}
+			}
+			return fault.Fault{Delay: txnTime}
+		})
+		const commits = 30
+		for range commits {
+			c.commit(l, "a")
+			time.Sleep(170 * time.Millisecond)
+		}
+		c.must(l.Sync(c.Context()))
+		equal(c, "keys that were written, and that are left", []int{len(deletions), len(n.copyKeys())}, []int{commits, 0})
+		for key, count := range deletions {
+			equal(c, "deleted ranges with "+key, count, 1)
+		}
+	})
+}
+
 func TestDefaultRateWritesOnlyTheHead(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		n := c.startTimed()
@@ -430,7 +462,7 @@ func TestSuccessorsInheritCopies(t *testing.T) {
 		third.kill()
 
 		// The third owner's WAL now has all batches.
-		c.write(wal.DeleteCopies(first.name, 1))
+		c.write(wal.DeleteCopies(first.name, 1, 1))
 		fourth := c.start()
 		l = fourth.own(0)
 		equal(c, "values", c.values(l), "abc")

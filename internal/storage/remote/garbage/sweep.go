@@ -59,7 +59,7 @@ func (t *term) findUnused(ctx context.Context) (map[string]unused, error) {
 	refs.dropNeededWALs(wals)
 	for incarnation := range wals {
 		keys := []kv.Op{
-			wal.DeleteCopies(incarnation, math.MaxInt64), kv.Delete(wal.HeadPrefix + incarnation), kv.Delete(wal.FloorPrefix + incarnation),
+			wal.DeleteCopies(incarnation, 0, math.MaxInt64), kv.Delete(wal.HeadPrefix + incarnation), kv.Delete(wal.FloorPrefix + incarnation),
 		}
 		found[walPrefix(incarnation)] = unused{keys, t.metrics.wal}
 	}

@@ -21,9 +21,10 @@ func CopiesKey(incarnation string, object, sequence int64) string {
 	return fmt.Sprintf("%s%020d-%020d", CopiesPrefix(incarnation), object, sequence)
 }
 
-// DeleteCopies removes the fast commits whose batches are all in the objects up to head.
-func DeleteCopies(incarnation string, head int64) kv.Op {
-	return kv.DeleteRange(CopiesPrefix(incarnation), fmt.Sprintf("%s%020d.", CopiesPrefix(incarnation), head)) // '.' follows '-'
+// DeleteCopies removes the fast commits whose newest batch is in the objects from first to last.
+func DeleteCopies(incarnation string, first, last int64) kv.Op {
+	end := fmt.Sprintf("%s%020d.", CopiesPrefix(incarnation), last) // '.' follows '-'
+	return kv.DeleteRange(CopiesKey(incarnation, first, 0), end)
 }
 
 // Copy is a batch of a fast commit.

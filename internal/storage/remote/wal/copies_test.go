@@ -51,10 +51,12 @@ func TestCopiesFormat(t *testing.T) {
 	if got, want := CopiesKey("abc", 7, 12), "fast/abc/00000000000000000007-00000000000000000012"; got != want {
 		t.Errorf("got the key %s, want %s", got, want)
 	}
-	op := DeleteCopies("abc", 7)
-	for key, want := range map[string]bool{CopiesKey("abc", 1, 1): true, CopiesKey("abc", 7, 1<<62): true, CopiesKey("abc", 8, 1): false} {
+	op := DeleteCopies("abc", 5, 7)
+	for key, want := range map[string]bool{
+		CopiesKey("abc", 4, 1<<62): false, CopiesKey("abc", 5, 1): true, CopiesKey("abc", 7, 1<<62): true, CopiesKey("abc", 8, 1): false,
+	} {
 		if got := op.Key <= key && key < op.End; got != want {
-			t.Errorf("head 7 deletes %s: got %v, want %v", key, got, want)
+			t.Errorf("the range of objects 5 to 7 has %s: got %v, want %v", key, got, want)
 		}
 	}
 }
