@@ -53,7 +53,18 @@ func (f *fastCommits) options() remote.FastCommits {
 		return remote.FastCommits{}
 	}
 	brokers := func() int { return len(f.c.member.Brokers()) }
-	return remote.FastCommits{Rate: f.rate, Brokers: brokers, Obstacle: f.obstacle, Bucket: f.bucket}
+	return remote.FastCommits{Rate: f.rate, For: f.c.b.cfg.Cluster.Fast.For, Brokers: brokers, Obstacle: f.obstacle, Bucket: f.bucket}
+}
+
+// fastSubject names what gets copies, for messages.
+func fastSubject(f *remote.FastCommits) string {
+	switch {
+	case !f.Covers(remote.FastOffsets):
+		return "records"
+	case !f.Covers(remote.FastRecords):
+		return "offset commits"
+	}
+	return "records and offset commits"
 }
 
 // obstacle implements remote.FastCommits.Obstacle.
@@ -100,8 +111,9 @@ func (f *fastCommits) run(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	f.checkMembers(ctx)
-	pauses := pauseLog{log: f.c.b.log}
+	subject := fastSubject(&f.c.b.cfg.Cluster.Fast)
+	f.checkMembers(ctx, subject)
+	pauses := pauseLog{log: f.c.b.log, subject: subject}
 	for ; ctx.Err() == nil; ctxtime.Sleep(ctx, fastCommitsInterval) {
 		err := f.prepare(ctx)
 		pauses.note(f.c.store.FastCommitsPaused(), err, time.Now())
@@ -109,7 +121,7 @@ func (f *fastCommits) run(ctx context.Context) error {
 	return nil
 }
 
-func (f *fastCommits) checkMembers(ctx context.Context) {
+func (f *fastCommits) checkMembers(ctx context.Context, subject string) {
 	if f.etcd == nil {
 		return
 	}
@@ -117,8 +129,8 @@ func (f *fastCommits) checkMembers(ctx context.Context) {
 	case err != nil:
 		f.c.b.log.Info("cannot count the members of etcd; fast commits need three", zap.Error(err))
 	case members == 1:
-		f.c.b.log.Warn("etcd has one member, so losing its disk together with a broker can lose two seconds of acknowledged records " +
-			"(run three members, or set cluster.fast.commit.rate=0)")
+		f.c.b.log.Warn("etcd has one member, so losing its disk together with a broker can lose two seconds of acknowledged " + subject +
+			" (run three members, or remove cluster.fast.commit.rate and cluster.fast.commit.for in one edit)")
 	}
 }
 
@@ -141,9 +153,10 @@ func (f *fastCommits) prepare(ctx context.Context) error {
 
 // pauseLog warns once of each long pause of fast commits.
 type pauseLog struct {
-	log    *zap.Logger
-	since  time.Time // zero without a pause
-	warned bool
+	log     *zap.Logger
+	subject string    // from fastSubject
+	since   time.Time // zero without a pause
+	warned  bool
 }
 
 // note takes the current reason for a pause, and the error of removing it, if there is any.
@@ -153,12 +166,12 @@ func (p *pauseLog) note(reason remote.Fallback, cause error, now time.Time) {
 		if p.warned {
 			p.log.Info("fast commits have resumed")
 		}
-		*p = pauseLog{log: p.log}
+		*p = pauseLog{log: p.log, subject: p.subject}
 	case p.since.IsZero():
 		p.since = now
 	case !p.warned && now.Sub(p.since) >= longPause:
 		p.warned = true
-		p.log.Warn("fast commits are paused, so records wait for the bucket: "+pauseDetails[reason],
+		p.log.Warn("fast commits are paused, so "+p.subject+" wait for the bucket: "+pauseDetails[reason],
 			zap.String("reason", string(reason)), zap.Error(cause))
 	}
 }

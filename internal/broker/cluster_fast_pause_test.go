@@ -23,6 +23,18 @@ func TestFastCommitsNeedSpaceInEtcd(t *testing.T) {
 	}
 }
 
+func TestMessagesNameWhatGetsCopies(t *testing.T) {
+	for want, kinds := range map[string][]string{
+		"records":                    {remote.FastRecords},
+		"offset commits":             {remote.FastOffsets},
+		"records and offset commits": {remote.FastOffsets, remote.FastRecords},
+	} {
+		if got := fastSubject(&remote.FastCommits{Rate: 1, For: kinds}); got != want {
+			t.Errorf("%v: got %q, want %q", kinds, got, want)
+		}
+	}
+}
+
 func TestOnlyALongPauseOfFastCommitsIsLogged(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	pauses, now := pauseLog{log: zap.New(core)}, time.Now()

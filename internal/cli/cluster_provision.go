@@ -26,7 +26,7 @@ func newClusterRecover(a *app) *cobra.Command {
 		Use:   "recover [FILE]",
 		Short: "fill an empty etcd from the bucket after etcd has lost its data",
 		Long: `Fill an empty etcd from the bucket after etcd has lost its data. Stop all brokers first.
-All acknowledged records are recovered, except that fast commits can lose their last two seconds.
+All acknowledged records and offset commits are recovered, except the last two seconds of fast commits.
 Transactions without a decision are aborted.
 After an interruption, run the command again to resume.
 

@@ -20,6 +20,7 @@ import (
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/provision"
 	"kaasd/internal/storage/object/retry"
+	"kaasd/internal/storage/remote"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
@@ -104,6 +105,7 @@ func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 
 func (a *app) connectStores(ctx context.Context, cfg *config.Config) (o provision.Options, err error) {
 	o = provision.Options{ClusterID: cfg.ClusterID, Shards: cfg.Cluster.Shards}
+	o.FastOffsets = cfg.Cluster.Fast.Covers(remote.FastOffsets)
 	o.KV, o.Bucket, err = broker.Connect(ctx, cfg.Cluster, zap.NewNop(), prometheus.NewRegistry())
 	return o, startError(cfg, err)
 }

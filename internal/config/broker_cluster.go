@@ -67,10 +67,12 @@ const (
 func (c Cluster) Enabled() bool { return len(c.Etcd.Endpoints) > 0 || c.KV != nil }
 
 func defaultCluster() Cluster {
+	options := remote.DefaultOptions()
+	options.Fast.For = []string{remote.FastRecords}
 	return Cluster{
 		S3:             S3{Addressing: "auto", Auth: fileAuth},
 		Etcd:           Etcd{HistoryRetention: 5 * time.Minute},
-		Options:        remote.DefaultOptions(),
+		Options:        options,
 		Prefix:         "kaasd",
 		Listen:         "localhost:9095",
 		Lease:          6 * time.Second,
@@ -90,6 +92,7 @@ var (
 )
 
 func (c Cluster) validate(v *validator) {
+	validateFastCommits(v, c.Fast)
 	if !c.Enabled() {
 		v.require(c.S3.Endpoint == "" && c.S3.Bucket == "",
 			"cluster.etcd.endpoints: required with cluster.s3.endpoint and cluster.s3.bucket (a single node uses no bucket)")
@@ -105,6 +108,16 @@ func (c Cluster) validate(v *validator) {
 	if c.Advertise != "" {
 		validateAddress(v, "cluster.advertise", c.Advertise)
 	}
+}
+
+func validateFastCommits(v *validator, f remote.FastCommits) {
+	const turnOff = "to turn fast commits off, remove both cluster.fast.commit.for and cluster.fast.commit.rate"
+	v.require(len(f.For) > 0, "cluster.fast.commit.for: the list is empty (name records, offsets or both; %s)", turnOff)
+	for _, kind := range f.For {
+		v.require(kind == remote.FastRecords || kind == remote.FastOffsets, "cluster.fast.commit.for: %q is not one of records, offsets", kind)
+	}
+	v.require(f.Rate > 0 || !slices.Contains(f.For, remote.FastOffsets),
+		"cluster.fast.commit.for: offsets requires a cluster.fast.commit.rate above 0 (set one, such as 1MiB; %s)", turnOff)
 }
 
 func (e Etcd) validate(v *validator) {

@@ -73,6 +73,9 @@ func clusterSettings() []Setting {
 		sizeSetting("cluster.fast.commit.rate", 0, remote.MaxFastRate, func(c *Config) *int64 { return &c.Cluster.Fast.Rate }, formatSize).
 			help("experimental: bytes per second of small batches that all brokers together may acknowledge through etcd, before the bucket has them; "+
 				"at most 1MiB; once it has been above 0, the cluster cannot go back to 0.6.0"),
+		listSetting("cluster.fast.commit.for", func(c *Config) *[]string { return &c.Cluster.Fast.For }).
+			help("experimental: what cluster.fast.commit.rate applies to: records, offsets (the commits of group members), or both; "+
+				"to turn fast commits off, remove both keys in one edit"),
 		sizeSetting("cluster.cache.bytes", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }, formatSize).
 			help("disk space in data.dir for recent and cached records; at least 64MiB"),
 		intSetting("cluster.shards", 1, 1024, func(c *Config) *int { return &c.Cluster.Shards }).
@@ -99,7 +102,7 @@ func (c *Config) clusterWarnings() []string {
 		return nil
 	}
 	var all []string
-	fast := c.Cluster.Fast.Rate > 0
+	fast := c.Cluster.Fast.Covers(remote.FastRecords)
 	plainEtcd := slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext)
 	if plainEtcd {
 		all = append(all, etcdEndpointsKey+": metadata, including SCRAM keys, is sent unencrypted (use https)")

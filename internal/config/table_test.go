@@ -42,6 +42,7 @@ var samples = map[string]string{
 
 	"cluster.cache.bytes":      "1GiB",
 	"cluster.fast.commit.rate": "1MiB",
+	"cluster.fast.commit.for":  "records,offsets",
 	"cluster.etcd.endpoints":   "http://localhost:1",
 	"cluster.s3.endpoint":      "http://localhost:2",
 	"cluster.s3.bucket":        "records",
@@ -51,6 +52,9 @@ var samples = map[string]string{
 func prerequisites(s Setting) []string {
 	if s.Key == "quota.scope" {
 		return []string{"--quota-model=kafka"}
+	}
+	if s.Key == "cluster.fast.commit.for" {
+		return []string{"--cluster-fast-commit-rate=1MiB"}
 	}
 	together := []string{"cluster.etcd.endpoints", "cluster.s3.endpoint", "cluster.s3.bucket"}
 	if !slices.Contains(together, s.Key) {

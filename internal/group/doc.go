@@ -45,6 +45,27 @@
 // Snapshots bound the log (see statelog). Each group is appended again under its
 // own lock, so requests continue during a snapshot.
 //
+// # Fast commits
+//
+// In a cluster, the log may commit a record that is marked as storage.Repeatable before the
+// bucket has it. A recovery can then lack the last two seconds of such records, as a suffix of
+// the log. The coordinator marks whatever the settings are, and keeps these invariants:
+//
+//  1. Only a member's OffsetCommit is marked, and only if it advances offsets that exist (see
+//     isRepeatable). Its loss leaves earlier offsets, so the group repeats records and skips none.
+//  2. No commit is marked while the group has pending offsets, because it would decide which
+//     offset wins. The mark belongs to the request's append, so snapshots have none.
+//  3. Waiting for an unmarked record, or for a later one, means that the bucket has it. Every
+//     wait for a transaction's offsets or outcome thus covers them in a recovery. PrepareTxn can
+//     return an offset that a recovery loses, but no decision outlives that recovery.
+//  4. A marked record follows a record that gives its group members. A client that is no member
+//     can commit only after they have left, and its repeated commit is written unless the log
+//     has a record of that. By 3, it then waits for the bucket, also after a takeover.
+//  5. A marked record is charged to its group and to the group's tenant, not to the log.
+//
+// An earlier offset can lie before the start of its log, where auto.offset.reset could skip
+// records. By 4, a recovery finds every group that this can affect with OffsetsBeforeStart.
+//
 // # Offsets
 //
 // Offsets are keyed by topic ID, so a recreated topic has none. They are deleted

@@ -18,6 +18,7 @@ type group struct {
 	saved          int64          // log offset after the last record of members
 	written        int64          // log offset after the last record of any kind
 	storedClassic  bool           // the last record of members is a classic group's
+	storedInUse    bool           // the last record of members has any
 	pauses         map[string]int // muted connections by member ID
 	offsets        offsets
 	repeatedAt     int64 // time of the last commit that was not written, in Unix ms

@@ -36,6 +36,9 @@ func (s *shard) saveMembers(now time.Time, g *group) error {
 	if record != nil {
 		g.saved, err = s.append(now, g, record)
 	}
+	if record != nil && err == nil {
+		g.storedInUse = g.members.InUse()
+	}
 	g.unsaved = err != nil
 	return err
 }

@@ -27,6 +27,9 @@ type CommitRequest struct {
 	Client           tenant.Owner
 }
 
+// isMember reports whether a request that its group has admitted is a member's.
+func (r *CommitRequest) isMember() bool { return r.Generation >= 0 }
+
 // ifMissing returns the error for a group that does not exist, or nil if the
 // request creates the group.
 func (r *CommitRequest) ifMissing() error {
@@ -69,7 +72,9 @@ func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r 
 		if err := s.admitCommit(g, r.Client, "OffsetCommit", g.offsets.growth(r.Topics)); err != nil {
 			return err
 		}
-		unchanged = s.isUnchanged(g, r.Topics)
+		// An operator's commit must not rest on a member's, which the bucket may lack.
+		mayRepeatACopy := !r.isMember() && g.storedInUse
+		unchanged = !mayRepeatACopy && s.isUnchanged(g, r.Topics)
 		if unchanged {
 			next = g.written // the commit that this one repeats may be in flight
 			g.repeatedAt = max(g.repeatedAt, now.UnixMilli())
@@ -79,7 +84,11 @@ func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r 
 		if len(g.pending) > 0 {
 			g.orderWrites(r.Topics)
 		}
-		if next, err = s.append(now, g, &offsetsCommitted{Group: name, Topics: r.Topics}); err == nil {
+		appendCommit := s.append
+		if r.isMember() && g.isRepeatable(r.Topics) {
+			appendCommit = s.appendRepeatable
+		}
+		if next, err = appendCommit(now, g, &offsetsCommitted{Group: name, Topics: r.Topics}); err == nil {
 			g.offsets.noteLosses(now, r.Topics)
 			g.offsets.put(r.Topics)
 		}
@@ -115,6 +124,31 @@ func (s *shard) isUnchanged(g *group, topics []Topic) bool {
 		repeated := p.Committed
 		repeated.At = stored.At
 		if !ok || repeated != stored || p.At-stored.At >= window.Milliseconds() {
+			return false
+		}
+	}
+	return true
+}
+
+// maxLostRetention is how much earlier the loss of a commit may let an offset expire.
+const maxLostRetention = time.Minute
+
+// isRepeatable reports whether the loss of a member's commit would only make a locked group
+// process records again. The package comment has the reasons.
+func (g *group) isRepeatable(topics []Topic) bool {
+	if !g.storedInUse || len(g.pending) > 0 {
+		return false
+	}
+	for id, p := range partitionsOf(topics) {
+		stored, ok := g.offsets.get(id, p.Partition)
+		if !ok || stored.Offset < 0 { // without an offset, a consumer restarts at the end of the log
+			return false
+		}
+		stays := p.Offset == stored.Offset && p.Metadata == stored.Metadata
+		if p.Offset <= stored.Offset && !stays {
+			return false
+		}
+		if stored.Expires >= 0 && p.At-stored.At > maxLostRetention.Milliseconds() {
 			return false
 		}
 	}

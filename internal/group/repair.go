@@ -95,3 +95,30 @@ func (s *shard) lowerOffsets(now time.Time, g *group, logEnd LogEnd) error {
 	g.offsets.put(topics)
 	return s.appendGroup(g)
 }
+
+// OffsetsBeforeStart finds the offsets of groups with members that lie before the start of their
+// log. By group, it returns the commit that raises them to that start.
+func (c *Coordinator) OffsetsBeforeStart(logStart func(kafka.TopicID, int32) int64) map[string][]Topic {
+	found := map[string][]Topic{}
+	for _, g := range c.shard.Load().all() {
+		g.read(func() {
+			if !g.members.InUse() {
+				return
+			}
+			for _, t := range g.offsets.topics() {
+				raised := Topic{ID: t.ID, Name: t.Name}
+				for _, p := range t.Partitions {
+					if start := logStart(t.ID, p.Partition); p.deletedBefore(start) > 0 {
+						p.Offset = start
+						p.LeaderEpoch = -1
+						raised.Partitions = append(raised.Partitions, p)
+					}
+				}
+				if len(raised.Partitions) > 0 {
+					found[g.name] = append(found[g.name], raised)
+				}
+			}
+		})
+	}
+	return found
+}

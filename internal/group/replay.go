@@ -27,6 +27,7 @@ func (c *Coordinator) load(ctx context.Context) error {
 		return err
 	}
 	for _, g := range s.all() {
+		g.storedInUse = g.members.InUse()
 		s.reconcile(now, g)
 	}
 	c.shard.Store(s)

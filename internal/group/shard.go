@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/sorted"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
 )
 
@@ -166,17 +167,31 @@ func (s *shard) deleteGroup(now time.Time, g *group) error {
 // append writes one record and returns the offset to wait for. The record's
 // group must be locked. After an error, nothing was written.
 func (s *shard) append(now time.Time, g *group, c change) (next int64, err error) {
-	_, owner := ownerOf(c)
-	savesOwner := g.ownerUnsaved && owner != nil
-	if savesOwner {
-		*owner = g.owner
-	}
 	appendRecord := s.log.Append
 	switch c.(type) {
 	case *transactionEnded:
 		appendRecord = s.log.AppendReserved // a full disk must not keep offsets unstable
 	case *membersChanged, *stateChanged:
 		appendRecord = s.log.AppendApplied // members must not learn an epoch that a successor lacks
+	}
+	return s.appendWith(appendRecord, now, g, c)
+}
+
+// appendRepeatable is append for a commit that may be a fast commit.
+func (s *shard) appendRepeatable(now time.Time, g *group, c change) (next int64, err error) {
+	mark := &storage.Repeatable{Group: g.name, Tenant: g.holding.Tenant()}
+	return s.appendWith(func(ctx context.Context, now time.Time, records ...statelog.Record) (int64, error) {
+		return s.log.AppendRepeatable(ctx, now, mark, records...)
+	}, now, g, c)
+}
+
+type appendFunc func(context.Context, time.Time, ...statelog.Record) (next int64, err error)
+
+func (s *shard) appendWith(appendRecord appendFunc, now time.Time, g *group, c change) (next int64, err error) {
+	_, owner := ownerOf(c)
+	savesOwner := g.ownerUnsaved && owner != nil
+	if savesOwner {
+		*owner = g.owner
 	}
 	value, err := encode(c)
 	if err == nil {

@@ -15,7 +15,8 @@
 // with one that may have been.
 //
 // Fast commits are the exception: the bucket can lack the last two seconds of them. Each log is
-// then a prefix of what was acknowledged. Transactions and offset commits never use them.
+// then a prefix of what was acknowledged. Transactions never use them, and offset commits only
+// if they are a member's and advance its offsets; see package group.
 //
 //  1. The metadata is the newest copy and the journal after it. It has the topic of every
 //     committed batch; see package sharedlog.
@@ -27,7 +28,9 @@
 //  4. A transaction that is open in a partition or group ends as the transaction logs
 //     say, and is aborted if they hold no decision. A decision is written after all its
 //     data is committed, and dropped after all its markers are, so none is torn.
-//  5. The results become segments and manifests. The transaction logs start empty.
+//  5. An offset beyond the end of its log is lowered. A lost commit can also leave one before
+//     the start, if the records between them were deleted. Options.FastOffsets raises those.
+//  6. The results become segments and manifests. The transaction logs start empty.
 //
 // A run deletes nothing and ignores what unfinished runs wrote, so each reaches the same
 // decisions. A later recovery ignores the WAL batches from before this one.

@@ -35,7 +35,8 @@ const (
 
 // fastCommitWarning is given without evidence of a loss, because a lost suffix leaves no trace.
 const fastCommitWarning = "this cluster has used fast commits, so up to two seconds of acknowledged records may be missing " +
-	"from each partition, and their offsets will be used again; restart all producers and consumers"
+	"from each partition, and their offsets will be used again; if cluster.fast.commit.for had offsets, " +
+	"groups may lack two seconds of offset commits and process those records again; restart all producers and consumers"
 
 var errRunning = errors.New("brokers are still writing to the bucket (check cluster.etcd.endpoints, and stop all brokers first)")
 

@@ -56,7 +56,10 @@ func (f *fastOwners) next() *fastOwner {
 	o := &fastOwner{t: f.t, kv: kvtest.NewFaulty(f.kv), bucket: objecttest.NewFaulty(f.bucket)}
 	options := remote.DefaultOptions()
 	options.KV, options.Bucket, options.FS, options.Dir = o.kv, o.bucket, vfs.Memory(), "/data"
-	options.Fast = remote.FastCommits{Rate: remote.MaxFastRate, Brokers: func() int { return 1 }, Obstacle: func() remote.Fallback { return "" }}
+	options.Fast = remote.FastCommits{
+		Rate: remote.MaxFastRate, For: []string{remote.FastRecords, remote.FastOffsets},
+		Brokers: func() int { return 1 }, Obstacle: func() remote.Fallback { return "" },
+	}
 	o.store, err = remote.New(options, zap.NewNop(), nil)
 	must(f.t, err)
 	f.t.Cleanup(o.store.End)

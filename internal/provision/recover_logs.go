@@ -203,13 +203,50 @@ func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
 			}
 		}
 	}
+	// Only a group with members can have lost a commit, so this precedes their removal.
+	behind := c.OffsetsBeforeStart(func(topic kafka.TopicID, index int32) int64 {
+		return r.offsets[wal.LogID{Topic: topic, Partition: index}].Start
+	})
 	if err := c.ResetMembers(ctx, now); err != nil {
+		return err
+	}
+	if err := r.raiseOffsets(ctx, now, c, behind); err != nil {
 		return err
 	}
 	return c.LowerOffsets(ctx, now, func(topic kafka.TopicID, index int32, offset int64) (int64, bool) {
 		end := r.offsets[wal.LogID{Topic: topic, Partition: index}].End // without objects it is empty
 		return end, offset > end
 	})
+}
+
+// raiseOffsets keeps the loss of a fast commit from making a group skip records:
+//
+//  1. The bucket has the offset 100, and only etcd has the commit of 200.
+//  2. The application or retention deletes the records before 200.
+//  3. After a recovery, 100 is out of range, and auto.offset.reset=latest skips all from 200 on.
+//
+// Without fast offset commits the group really was behind, and its own policy must apply.
+func (r *recoverer) raiseOffsets(ctx context.Context, now time.Time, c *group.Coordinator, behind map[string][]group.Topic) error {
+	if !r.report.FastCommits {
+		return nil
+	}
+	for name, topics := range behind {
+		outcome := "if cluster.fast.commit.for had offsets, reset them to the earliest before its consumers start, or they may skip records"
+		if r.o.FastOffsets {
+			outcome = "they are raised to the start"
+			if err := c.Commit(ctx, now, name, &group.CommitRequest{Generation: -1, Topics: topics}); err != nil {
+				return err
+			}
+		}
+		for _, t := range topics {
+			var partitions []int32
+			for _, p := range t.Partitions {
+				partitions = append(partitions, p.Partition)
+			}
+			r.warn("group %q has offsets before the start of topic %q, in partitions %v; %s", name, t.Name, partitions, outcome)
+		}
+	}
+	return nil
 }
 
 func readArchive(ctx context.Context, log *archive.Log) ([]record.Batch, error) {

@@ -34,6 +34,10 @@ type Options struct {
 	ClusterID string // cluster.id; must match the source unless it is empty
 	Shards    int    // cluster.shards; only for Import
 
+	// FastOffsets is set if cluster.fast.commit.for has offsets. Only Recover uses it. Without it,
+	// the brokers may still have had the setting.
+	FastOffsets bool
+
 	// Progress, if set, is called after each unit of work. Calls do not overlap.
 	Progress func(Progress)
 }

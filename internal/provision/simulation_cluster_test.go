@@ -120,6 +120,7 @@ func startSimCluster(t *testing.T, d *dice, fastRate int64, store *kvtest.Memory
 	}
 	c.options.GCDelay = time.Duration(d.roll(3)) * time.Second
 	c.options.Fast.Rate = fastRate
+	c.options.Fast.For = [][]string{{remote.FastRecords}, {remote.FastOffsets}, {remote.FastRecords, remote.FastOffsets}}[d.roll(3)]
 	c.keep(groupShard)
 	return c
 }
@@ -326,7 +327,8 @@ func (c *simCluster) load(ctx context.Context, running *sync.WaitGroup, b *simBr
 	switch p {
 	case groupShard:
 		options := group.DefaultOptions()
-		options.Metadata = b.meta.Image
+		options.Metadata, options.Classic.InitialDelay, options.SnapshotSlack = b.meta.Image, 0, 8<<10
+		options.Remote = struct{ group.Remote }{} // only makes it behave as in a cluster
 		if o.groups, err = group.Open(ctx, o.Log, options, zap.NewNop()); err == nil {
 			running.Go(func() { _ = o.groups.Run(ctx) })
 		}

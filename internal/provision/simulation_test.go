@@ -41,6 +41,7 @@ type history struct {
 	durable      [2]int               // how many of them a recovery must return
 	transactions [2][]*simTransaction // by protocol version
 	topics       []*simTopic
+	consumers    [2]simConsumer // in the groups of the transactions
 }
 
 type simTransaction struct {
@@ -77,6 +78,9 @@ func simulate(t *testing.T, d *dice, fastRate int64) {
 	}
 	for range 3 {
 		h.runClients()
+		for i := range h.consumers {
+			h.consumers[i].settle(h.options.Fast.Covers(remote.FastOffsets))
+		}
 		h.simCluster = startSimCluster(t, d, fastRate, h.recover(h.emptyEtcd()), h.bucket)
 		h.verify()
 	}
@@ -93,6 +97,7 @@ func (h *history) runClients() {
 	for i := range 2 {
 		clients.Go(func() { h.produce(i) })
 		clients.Go(func() { h.transact(i) })
+		clients.Go(func() { h.commitOffsets(i) })
 	}
 	clients.Go(h.administer)
 	var snapshot snapshot
@@ -163,7 +168,7 @@ func (h *history) attempt(requests func(context.Context) error) bool {
 	return true
 }
 
-func (h *history) fast() bool { return h.options.Fast.Rate > 0 }
+func (h *history) fast() bool { return h.options.Fast.Covers(remote.FastRecords) }
 
 // produce is an idempotent producer with three batches in flight. It is never restarted, but
 // sends again what a recovery has lost of its fast commits.
@@ -389,6 +394,7 @@ func (h *history) verify() {
 	equal(h.t, "transactions in the second partition", committed[1], committed[0])
 	for version, visible := range committed[0] {
 		h.verifyTransactions(version, visible)
+		h.verifyOffsets(version)
 	}
 	h.verifyTopics()
 }
@@ -421,7 +427,7 @@ func (h *history) verifyTopics() {
 		case topic.written && !topic.deleting:
 			values, _ := h.consume(topic.Partition)
 			equal(h.t, "the written "+topic.Topic+" exists", exists, true)
-			if h.fast() && len(values) == 0 {
+			if h.options.Fast.Rate > 0 && len(values) == 0 {
 				continue
 			}
 			equal(h.t, "records of a new topic", slices.Compact(values), []string{topic.Topic}) // retries may duplicate

@@ -215,9 +215,18 @@ type AppendOptions struct {
 	// appends then fail with NotEnoughReplicas.
 	EvenIfStalled bool
 
+	// Repeatable, if set, lets a remote log make a fast commit of a coordinator's batch.
+	Repeatable *Repeatable
+
 	// Rejection, if set, is reported unless the batch is a duplicate. A producer must learn
 	// that its batch is stored even if that batch took the tenant to its limit.
 	Rejection *tenant.Rejection
+}
+
+// Repeatable marks an offset commit whose loss only makes its group process records again.
+type Repeatable struct {
+	Group  string
+	Tenant tenant.Name // that owns the group
 }
 
 // CheckOffset applies KeepOffsets to a log that ends at end.

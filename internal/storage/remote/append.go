@@ -43,9 +43,7 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 	case err != nil:
 		return storage.Appended{}, err
 	}
-	// KeepOffsets moves a topic, whose source may be deleted as soon as the last batch is acknowledged.
-	exempt := b.Transactional() || l.partition.IsInternal() || l.config.OwnFlush || o.KeepOffsets
-	return l.write(b, now, exempt), nil
+	return l.write(b, now, l.claimCopy(b, o)), nil
 }
 
 // AppendMarker implements storage.Log.
@@ -64,7 +62,8 @@ func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, e
 		return l.complete(storage.Appended{BaseOffset: -1, NextOffset: l.end, AppendTime: -1, Duplicate: true}), nil
 	}
 	content := record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
-	return l.write(record.NewMarker(m.ProducerID, m.ProducerEpoch, content, now.UnixMilli()), now, true), nil
+	b := record.NewMarker(m.ProducerID, m.ProducerEpoch, content, now.UnixMilli())
+	return l.write(b, now, copyClaim{stream: stream{topic: l.id.Topic}, exempt: true}), nil
 }
 
 // TxnGuard implements storage.Log.
@@ -102,14 +101,13 @@ func (l *Log) writable() error {
 	return l.usable()
 }
 
-// write stamps a checked batch and adds it to the WAL. An exempt one gets no fast commit.
-// The caller holds mu.
-func (l *Log) write(b record.Batch, now time.Time, exempt bool) storage.Appended {
+// write stamps a checked batch and adds it to the WAL. The caller holds mu.
+func (l *Log) write(b record.Batch, now time.Time, claim copyClaim) storage.Appended {
 	if l.config.AppendTime {
 		b.StampAppendTime(now.UnixMilli())
 	}
 	b.Stamp(l.end, l.epoch)
-	if object, copied := l.session.writer.add(l, b, exempt); copied {
+	if object, copied := l.session.writer.add(l, b, claim); copied {
 		l.tail.copies = append(l.tail.copies, batchCopy{slices.Clone(b), object})
 		l.offerCopies()
 	}

@@ -22,9 +22,10 @@
 // With FastCommits.Rate, a small batch can be committed before its object is stored. The WAL
 // is the same either way. etcd holds only early copies, so nothing is merged or renumbered.
 //
-//  1. Append keeps a copy of the batch if the budget allows it (see fast_budget.go).
-//     Transactional batches, markers, coordinator logs, logs with Config.OwnFlush and appends
-//     with KeepOffsets get none.
+//  1. Append keeps a copy of the batch if FastCommits.For has its kind and the budget allows it
+//     (see fast_budget.go). Offsets are the appends with AppendOptions.Repeatable. Records are
+//     the batches of topics, except transactional ones, markers, those of logs with
+//     Config.OwnFlush and appends with KeepOffsets. All other batches are exempt.
 //  2. The next transaction of the commit loop also writes, as one value, the copies that
 //     continue their logs' high watermarks. A copy behind a batch without one waits until
 //     that batch is committed.
@@ -73,6 +74,9 @@
 //     a recovery to drop them.
 //  12. After the session has ended, objects are still uploaded for a few seconds if they hold
 //     copies. The loss of etcd alone therefore loses nothing.
+//  13. The high watermark passes an exempt batch only with the head. Once Wait has returned for
+//     such a batch or a later one, the bucket has it and all that precedes it in its log.
+//     Package group relies on that where offset commits share a log with other state.
 //
 // Session.Serving only limits how long a broker that has lost its lease serves stale
 // reads. Durability does not depend on it or on any clock.

@@ -16,7 +16,7 @@ const (
 	// A tenant is busy once its copies take more than this part of the broker's rate.
 	busyShare = 1.0 / 16
 
-	// Topics and tenants that have not written for forgetAfter are dropped from the budget.
+	// Streams and tenants that have not written for forgetAfter are dropped from the budget.
 	forgetAfter = 10 * time.Second
 )
 
@@ -27,13 +27,20 @@ const (
 // gets no copies, because most of its batches would wait for the bucket anyway. A tenant that
 // copies over 62 kB/s must leave 500 kB of tokens to the quieter tenants. Each of its topics also
 // leaves half a second of its own traffic, so that the tenant's quieter topics are served first.
+// The offset commits of a group count as a topic of the group's tenant.
 type copyBudget struct {
 	tokens     float64
 	refilledAt time.Time
 
-	topics   map[kafka.TopicID]recentBytes // of all batches
-	tenants  map[tenant.Name]recentBytes   // of the copies
+	streams  map[stream]recentBytes      // of all batches
+	tenants  map[tenant.Name]recentBytes // of the copies
 	prunedAt time.Time
+}
+
+// stream is a topic, or the commits of one group to the topic that all groups share.
+type stream struct {
+	topic kafka.TopicID
+	group string
 }
 
 // recentBytes decays by 1/e each second, so under a steady load it equals the bytes per second.
@@ -47,17 +54,17 @@ func (r recentBytes) plus(bytes float64, now time.Time) recentBytes {
 }
 
 func newCopyBudget() copyBudget {
-	return copyBudget{topics: map[kafka.TopicID]recentBytes{}, tenants: map[tenant.Name]recentBytes{}}
+	return copyBudget{streams: map[stream]recentBytes{}, tenants: map[tenant.Name]recentBytes{}}
 }
 
-// count adds a batch to the traffic of its topic. Call it for every batch, and before take.
-func (b *copyBudget) count(topic kafka.TopicID, size int, now time.Time) {
+// count adds a batch to the traffic of its stream. Call it for every batch, and before take.
+func (b *copyBudget) count(s stream, size int, now time.Time) {
 	if now.Sub(b.prunedAt) >= forgetAfter {
 		b.prunedAt = now
-		forgetIdle(b.topics, now)
+		forgetIdle(b.streams, now)
 		forgetIdle(b.tenants, now)
 	}
-	b.topics[topic] = b.topics[topic].plus(float64(size), now)
+	b.streams[s] = b.streams[s].plus(float64(size), now)
 }
 
 func forgetIdle[K comparable](recent map[K]recentBytes, now time.Time) {
@@ -65,12 +72,12 @@ func forgetIdle[K comparable](recent map[K]recentBytes, now time.Time) {
 }
 
 // take charges a copy of a batch, or returns why it gets none. rate is in bytes per second.
-func (b *copyBudget) take(topic kafka.TopicID, owner tenant.Name, size int, rate float64, now time.Time) Fallback {
-	topicRate := b.topics[topic].bytes
+func (b *copyBudget) take(s stream, owner tenant.Name, size int, rate float64, now time.Time) Fallback {
+	streamRate := b.streams[s].bytes
 	switch {
 	case size > maxCopyBytes:
 		return fallbackSize
-	case topicRate > rate:
+	case streamRate > rate:
 		return fallbackTopicRate
 	}
 	b.tokens = min(rate, b.tokens+rate*now.Sub(b.refilledAt).Seconds())
@@ -80,7 +87,7 @@ func (b *copyBudget) take(topic kafka.TopicID, owner tenant.Name, size int, rate
 	copied := b.tenants[owner].plus(cost, now)
 	reserve := 0.0
 	if copied.bytes > busyShare*rate {
-		reserve = (rate + topicRate) / 2
+		reserve = (rate + streamRate) / 2
 	}
 	if b.tokens-cost < reserve {
 		return fallbackBudget

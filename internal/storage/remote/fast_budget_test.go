@@ -37,8 +37,8 @@ func TestQuietTopicKeepsItsCopies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, rng, now := newCopyBudget(), rand.New(rand.NewPCG(1, 2)), time.Now()
 			offer := func(topic kafka.TopicID, owner string, size int) Fallback {
-				b.count(topic, size, now)
-				return b.take(topic, tenant.Name{Pool: owner}, size, rate, now)
+				b.count(stream{topic: topic}, size, now)
+				return b.take(stream{topic: topic}, tenant.Name{Pool: owner}, size, rate, now)
 			}
 			copied := 0
 			for ms := range seconds * 1000 {
@@ -71,7 +71,7 @@ func TestBudgetHoldsTheRateAndForgetsIdleWriters(t *testing.T) {
 	const rate, size = 100_000, 936
 	b, now := newCopyBudget(), time.Now()
 	offer := func(i int) bool {
-		topic := kafka.TopicID{byte(i), byte(i >> 8)}
+		topic := stream{topic: kafka.TopicID{byte(i), byte(i >> 8)}}
 		b.count(topic, size, now)
 		return b.take(topic, tenant.Name{User: fmt.Sprint(i)}, size, rate, now) == ""
 	}
@@ -86,7 +86,7 @@ func TestBudgetHoldsTheRateAndForgetsIdleWriters(t *testing.T) {
 	}
 	now = now.Add(forgetAfter)
 	offer(0)
-	if len(b.topics) != 1 || len(b.tenants) != 1 {
-		t.Errorf("the budget remembers %d topics and %d tenants, want 1 of each", len(b.topics), len(b.tenants))
+	if len(b.streams) != 1 || len(b.tenants) != 1 {
+		t.Errorf("the budget remembers %d topics and %d tenants, want 1 of each", len(b.streams), len(b.tenants))
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/internal/tenant"
 )
 
 const (
@@ -26,10 +29,17 @@ const (
 	fastSpacing = time.Millisecond
 )
 
+// The kinds of batches in FastCommits.For.
+const (
+	FastRecords = "records"
+	FastOffsets = "offsets"
+)
+
 // FastCommits configures the early copies of small batches in etcd; see the package comment.
 // Unless Rate is 0, the functions are required. They are called with locks held, and must not block.
 type FastCommits struct {
 	Rate    int64      // cluster.fast.commit.rate: bytes per second, for all brokers together
+	For     []string   // cluster.fast.commit.for
 	Brokers func() int // live ones
 
 	// Obstacle returns why no copy may be committed now, or "". It must report one until the
@@ -41,6 +51,9 @@ type FastCommits struct {
 	// them when etcd turns out to have lost data, because the copies may be gone with it.
 	Bucket object.Bucket
 }
+
+// Covers reports whether batches of a kind can get copies.
+func (f *FastCommits) Covers(kind string) bool { return f.Rate > 0 && slices.Contains(f.For, kind) }
 
 // Fallback is the reason why a batch waits for the bucket although fast commits are on.
 type Fallback string
@@ -104,16 +117,34 @@ func (w *writer) obstacle(now time.Time) Fallback {
 	return w.session.store.o.Fast.Obstacle()
 }
 
+// copyClaim is what a batch tells the budget.
+type copyClaim struct {
+	stream stream
+	owner  tenant.Name
+	exempt bool
+}
+
+// claimCopy applies step 1 of the package comment to an append. The caller holds mu.
+func (l *Log) claimCopy(b record.Batch, o storage.AppendOptions) copyClaim {
+	fast := &l.session.store.o.Fast
+	if r := o.Repeatable; r != nil {
+		return copyClaim{stream{l.id.Topic, r.Group}, r.Tenant, !fast.Covers(FastOffsets)}
+	}
+	// KeepOffsets moves a topic, whose source may be deleted as soon as the last batch is acknowledged.
+	exempt := b.Transactional() || l.partition.IsInternal() || l.config.OwnFlush || o.KeepOffsets
+	return copyClaim{stream{topic: l.id.Topic}, l.config.Holding.Tenant(), exempt || !fast.Covers(FastRecords)}
+}
+
 // admitCopy reports whether a new batch gets a copy. The caller holds l.mu and mu.
-func (w *writer) admitCopy(l *Log, size int, exempt bool, now time.Time) bool {
+func (w *writer) admitCopy(l *Log, size int, claim copyClaim, now time.Time) bool {
 	store := w.session.store
 	if store.o.Fast.Rate == 0 {
 		return false
 	}
-	w.fast.budget.count(l.id.Topic, size, now)
+	w.fast.budget.count(claim.stream, size, now)
 	var reason Fallback
 	switch {
-	case exempt:
+	case claim.exempt:
 		reason = fallbackExempt
 	case l.epochUnmarked:
 		reason = fallbackNewLeader
@@ -122,7 +153,7 @@ func (w *writer) admitCopy(l *Log, size int, exempt bool, now time.Time) bool {
 	}
 	if reason == "" {
 		rate := float64(store.o.Fast.Rate) / float64(w.brokers())
-		reason = w.fast.budget.take(l.id.Topic, l.config.Holding.Tenant(), size, rate, now)
+		reason = w.fast.budget.take(claim.stream, claim.owner, size, rate, now)
 	}
 	if reason != "" {
 		store.metrics.fallbacks[reason].Inc()

@@ -34,7 +34,9 @@ const (
 
 // useFastCommits applies to the next nodes, each of which gets half of the rate.
 func (c *cluster) useFastCommits(rate int64) {
-	c.options.Fast = FastCommits{Rate: rate, Brokers: func() int { return 2 }, Obstacle: func() Fallback { return "" }}
+	c.options.Fast = FastCommits{
+		Rate: rate, For: []string{FastRecords}, Brokers: func() int { return 2 }, Obstacle: func() Fallback { return "" },
+	}
 }
 
 // simulateFast runs a test with fast commits at the highest rate.

@@ -78,11 +78,11 @@ func signal(c chan<- struct{}) {
 
 // add puts a stamped batch into the open object, and reports whether the log must keep a copy
 // for a fast commit. The caller holds l.mu, which keeps a log's batches in order.
-func (w *writer) add(l *Log, b record.Batch, exempt bool) (object int64, copied bool) {
+func (w *writer) add(l *Log, b record.Batch, claim copyClaim) (object int64, copied bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	copied = w.admitCopy(l, len(b), exempt, now)
+	copied = w.admitCopy(l, len(b), claim, now)
 	p := w.buffer(l, b, copied)
 	if !copied {
 		w.await(p, now)

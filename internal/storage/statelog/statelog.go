@@ -88,6 +88,11 @@ func (l *Log) AppendApplied(ctx context.Context, now time.Time, records ...Recor
 	return l.append(ctx, now, records, l.appendWith(storage.AppendOptions{EvenIfStalled: true}))
 }
 
+// AppendRepeatable is Append for records that a recovery may lose even after Wait.
+func (l *Log) AppendRepeatable(ctx context.Context, now time.Time, r *storage.Repeatable, records ...Record) (next int64, err error) {
+	return l.append(ctx, now, records, l.appendWith(storage.AppendOptions{Repeatable: r}))
+}
+
 func (l *Log) appendWith(o storage.AppendOptions) func(record.Batch, time.Time) (storage.Appended, error) {
 	return func(b record.Batch, now time.Time) (storage.Appended, error) { return l.log.AppendWith(b, now, o) }
 }
