@@ -51,6 +51,15 @@ func (s *SingleNode) Coordinator(CoordinatorType, string) (kafka.BrokerID, error
 	return s.Self(), nil
 }
 
+// CoordinatorLog returns the same log for every key.
+func (s *SingleNode) CoordinatorLog(CoordinatorType, string) LogID { return LogID{} }
+
+// Moving returns false, because there is no other broker.
+func (s *SingleNode) Moving(LogID) (moving, arriving bool) { return false, false }
+
+// AwaitMoves returns at once.
+func (s *SingleNode) AwaitMoves(context.Context, []LogID) {}
+
 // Serving returns true.
 func (s *SingleNode) Serving() bool { return true }
 

@@ -35,6 +35,7 @@ type call struct {
 
 	// reply is returned to the server, with the encoded response as its payload.
 	reply server.Response
+	held  *heldResponse // replaces that payload, unless it is nil
 	// throttle is reported in the response and mutes the connection.
 	throttle bucket.Throttle
 	// mustRepeat means that a limit or a download has kept the request from doing its work.
@@ -117,6 +118,9 @@ func (c *call) finish(m codec.Message) error {
 		if err := c.encode(m); err != nil {
 			return err
 		}
+	}
+	if c.held != nil {
+		c.held.hold(c)
 	}
 	if c.throttle.Muted() {
 		c.noteTxnThrottle()

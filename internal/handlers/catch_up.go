@@ -41,14 +41,17 @@ func (r route) consistent() route {
 
 var errNotServing = kafka.Errorf(kafka.NotLeaderOrFollower, "this broker has lost contact with the cluster")
 
-// whileServing makes an API close the connection if the broker's view of the cluster may
-// be outdated. After a response, even an error, clients would keep asking this broker.
-// The first such request of a connection is still served, because franz-go takes an
+// mustSendAway reports whether a request for brokers or leaders must close the connection,
+// because the broker's view of the cluster may be outdated. Clients would otherwise keep asking
+// this broker. The first such request of a connection is exempt, because franz-go takes an
 // earlier close for missing authentication and gives up.
+func (c *call) mustSendAway() bool { return !once(&c.sawCluster) && !c.h.Cluster.Serving() }
+
+// whileServing makes an API close the connection without a response if mustSendAway.
 func (r route) whileServing() route {
 	handle := r.handle
 	r.handle = func(c *call, body []byte) (codec.Message, error) {
-		if !once(&c.sawCluster) && !c.h.Cluster.Serving() {
+		if c.mustSendAway() {
 			return nil, errNotServing
 		}
 		return handle(c, body)

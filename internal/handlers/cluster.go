@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
 
@@ -32,6 +33,13 @@ type Cluster interface {
 	// Coordinator returns the broker that coordinates a key, or a *kafka.Error
 	// if none is available.
 	Coordinator(t cluster.CoordinatorType, key string) (kafka.BrokerID, error)
+	// CoordinatorLog returns the log whose leader is the Coordinator of a key.
+	CoordinatorLog(t cluster.CoordinatorType, key string) cluster.LogID
+	// Moving reports whether a log is early in a move, and so about to have a
+	// new leader. arriving means that this broker is loading it.
+	Moving(log cluster.LogID) (moving, arriving bool)
+	// AwaitMoves waits until each log in turn is not Moving, or until ctx ends.
+	AwaitMoves(ctx context.Context, logs []cluster.LogID)
 	// Serving reports whether this broker is in contact with the cluster.
 	Serving() bool
 	// AwaitLeaders waits until the first partitions of a topic have leaders.
@@ -51,18 +59,36 @@ var _ Cluster = (*cluster.SingleNode)(nil)
 func (h *Handlers) clustered() bool { return h.RemoteStore != nil }
 
 // endpoint returns the address of a broker to advertise to the client.
-func (c *call) endpoint(broker kafka.BrokerID) cluster.Endpoint {
-	l := &c.conn.Listener
-	return c.h.Cluster.Endpoint(broker, cluster.Endpoint{Listener: l.Name, Host: l.Host, Port: int32(l.Port)})
+func (s *session) endpoint(broker kafka.BrokerID) cluster.Endpoint {
+	l := &s.conn.Listener
+	return s.h.Cluster.Endpoint(broker, cluster.Endpoint{Listener: l.Name, Host: l.Host, Port: int32(l.Port)})
 }
 
 // reachable is like endpoint, and reports whether the broker has an address.
-func (c *call) reachable(broker kafka.BrokerID) (cluster.Endpoint, bool) {
+func (s *session) reachable(broker kafka.BrokerID) (cluster.Endpoint, bool) {
 	if broker == cluster.NoBroker {
 		return cluster.Endpoint{}, false
 	}
-	e := c.endpoint(broker)
-	return e, e.Host != "" || broker == c.h.Cluster.Self()
+	e := s.endpoint(broker)
+	return e, e.Host != "" || broker == s.h.Cluster.Self()
+}
+
+// listedBrokers returns the live brokers that the client can reach. If there are none, as before
+// the only broker has registered, it returns this one: some clients never ask again after an empty list.
+func (c *call) listedBrokers() []message.MetadataResponseBroker {
+	var brokers []message.MetadataResponseBroker
+	add := func(id kafka.BrokerID) {
+		if e, ok := c.reachable(id); ok {
+			brokers = append(brokers, message.MetadataResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: c.h.rack(id)})
+		}
+	}
+	for _, id := range c.h.Cluster.Brokers() {
+		add(id)
+	}
+	if len(brokers) == 0 {
+		add(c.h.Cluster.Self())
+	}
+	return brokers
 }
 
 // rack returns the rack of a broker, or nil.

@@ -22,10 +22,8 @@ func (h *Handlers) describeCluster(c *call, req *message.DescribeClusterRequest)
 		return resp, nil
 	}
 	resp.ClusterID, resp.ControllerID = h.Cluster.ID(), int32(c.controller())
-	for _, id := range h.Cluster.Brokers() {
-		if e, ok := c.reachable(id); ok {
-			resp.Brokers = append(resp.Brokers, message.DescribeClusterResponseBroker{BrokerID: int32(id), Host: e.Host, Port: e.Port, Rack: h.rack(id)})
-		}
+	for _, b := range c.listedBrokers() {
+		resp.Brokers = append(resp.Brokers, message.DescribeClusterResponseBroker{BrokerID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()

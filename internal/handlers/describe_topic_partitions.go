@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -30,15 +31,35 @@ func (h *Handlers) describeTopicPartitions(c *call, req *message.DescribeTopicPa
 		}
 		return resp, nil
 	}
-	for _, t := range topics {
-		c.awaitHandover(topicRef{name: t.Name, named: true})
-	}
 	limit := min(max(1, int(req.ResponsePartitionLimit)), maxPagePartitions)
-	if err := c.prepareResponse(c.pageBytes(req, limit)); err != nil {
+	bytes := c.pageBytes(req, limit)
+	if err := c.prepareResponse(bytes); err != nil {
 		return nil, err
 	}
 	c.describePage(resp, c.namesFromCursor(req), req.Cursor, limit)
-	return resp, nil
+	return resp, c.awaitPageLeaders(resp.Topics, bytes)
+}
+
+// awaitPageLeaders fills in the leaders of the listed partitions that are moving.
+func (c *call) awaitPageLeaders(topics []message.DescribeTopicPartitionsResponseTopic, bytes int) error {
+	leaderless := func() (logs []cluster.LogID) {
+		for _, t := range topics {
+			for i := range t.Partitions {
+				if p := &t.Partitions[i]; p.LeaderID == int32(cluster.NoBroker) {
+					logs = append(logs, cluster.LogID{Topic: t.TopicID, Partition: p.PartitionIndex})
+				}
+			}
+		}
+		return logs
+	}
+	return c.awaitListedLeaders(bytes, leaderless, func() {
+		for i, listed := range topics {
+			if t, ok := c.topics().TopicByID(listed.TopicID); ok && len(listed.Partitions) > 0 {
+				first := listed.Partitions[0].PartitionIndex
+				topics[i] = c.describePartitions(t, first, first+int32(len(listed.Partitions)))
+			}
+		}
+	})
 }
 
 // pageBytes estimates the memory of one page and of the sorted topic names.

@@ -21,6 +21,7 @@
 //	namespace, imports          what keeps a member inside its namespace
 //	*_holding*, topic_owner     the tenant that a piece of state counts against
 //	quota_admission, mutation   quotas, with request_time
+//	leader, move                leader hints, and the wait for a partition that changes its broker
 //	produce_*, fetch_*          steps of Produce and Fetch
 //	tenant_*                    changes of stored tenants
 //

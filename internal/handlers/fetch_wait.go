@@ -4,13 +4,16 @@ import (
 	"context"
 	"time"
 
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
 
 // await reads until min_bytes are available, a read reaches a limit or fails, or
 // max_wait_ms has passed. A fetch without records waits for its downloads even if min_bytes is 0.
+// It also waits for moves (move.go), even beyond max_wait_ms.
 // While it waits, the fetch holds no records and no quota, and its request memory can be
 // reclaimed. It returns an error if the client disconnects.
 func (f *fetchCall) await(req *message.FetchRequest) error {
@@ -29,18 +32,62 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 			minBytes = max(minBytes, 1)
 		}
 		noPartitions := len(f.partitions) == 0 && !f.session.Incremental()
-		if f.found >= minBytes || f.more || f.failed || f.interrupted || noPartitions || !f.c.fetchTime.Before(deadline) {
+		done := f.found >= minBytes || f.more || f.failed || f.interrupted || noPartitions || !f.c.fetchTime.Before(deadline)
+		moved, stopWatch := f.watchMoves()
+		if done && moved == nil {
 			return nil
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
 		f.c.request.Keep(int64(len(f.partitions) * fetchPartitionBytes))
-		if err := f.park(minBytes-f.found, f.c.wakeAt(deadline, throttle)); err != nil {
+		var err error
+		if moved == nil {
+			err = f.park(minBytes-f.found, f.c.wakeAt(deadline, throttle), nil)
+		} else {
+			err = f.park(1, f.c.fetchTime.Add(moveAllowance), moved)
+			stopWatch()
+			f.resolveArrived()
+		}
+		if err != nil {
 			return err
 		}
 		if err := f.addChanged(); err != nil {
 			return err
 		}
 		f.dropRevoked()
+	}
+}
+
+// watchMoves starts the wait for the rejected partitions, unless the fetch has records to deliver.
+func (f *fetchCall) watchMoves() (ended <-chan struct{}, stop func()) {
+	if !f.failed || f.found > 0 || f.interrupted {
+		return nil, nil
+	}
+	var logs []cluster.LogID
+	for fp, t := range f.misdirected {
+		logs = append(logs, cluster.LogID{Topic: t.ID, Partition: fp.Index})
+	}
+	return f.c.watchMoves(logs)
+}
+
+// resolveArrived looks up the rejected partitions that this broker has loaded meanwhile.
+func (f *fetchCall) resolveArrived() {
+	for fp, t := range f.misdirected {
+		if f.h.leads(t, fp.Index) {
+			fp.log, fp.err = f.c.readable(t, fp.Index)
+		}
+	}
+}
+
+// misdirected yields the partitions whose logs this broker did not hold.
+func (f *fetchCall) misdirected(yield func(*fetchPartition, *metadata.Topic) bool) {
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		if !isMisdirected(fp.err) {
+			continue
+		}
+		if t, ok := f.c.topics().Topic(fp.name); ok && !yield(fp, t) {
+			return
+		}
 	}
 }
 
@@ -86,9 +133,9 @@ func (c *call) onMiss() storage.Miss {
 	return storage.MissLoad
 }
 
-// park waits until the missing bytes are appended, a download ends or the deadline
+// park waits until the missing bytes are appended, a download ends, moved is closed or the deadline
 // passes. Shutdown and memory pressure end the wait early.
-func (f *fetchCall) park(missing int, deadline time.Time) error {
+func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{}) error {
 	start := time.Now()
 	f.release()
 	parked, resume := f.c.request.Park(f.c.ctx)
@@ -96,7 +143,9 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.committed
 	for i := range f.partitions {
-		defer f.partitions[i].log.Watch(w, f.partitions[i].offsets.highWatermark)()
+		if fp := &f.partitions[i]; fp.err == nil {
+			defer fp.log.Watch(w, fp.offsets.highWatermark)()
+		}
 	}
 	if f.session.Incremental() {
 		f.session.Watch(w)
@@ -109,6 +158,7 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 	defer timer.Stop()
 	select {
 	case <-w.C():
+	case <-moved:
 	case <-timer.C:
 	case <-parked.Done():
 		f.interrupted = true

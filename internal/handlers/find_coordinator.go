@@ -11,6 +11,9 @@ import (
 //
 // Differs from Kafka: the share coordinator, which only brokers use, is INVALID_REQUEST.
 func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest) (*message.FindCoordinatorResponse, error) {
+	if c.mustSendAway() {
+		c.reply.Close = true // after the response; see awaitCoordinator
+	}
 	resp := &message.FindCoordinatorResponse{}
 	if c.header.Version >= 4 {
 		keys, err := distinctNames(req.CoordinatorKeys)
@@ -39,7 +42,7 @@ func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.Fin
 	var id kafka.BrokerID
 	err := c.checkCoordinatorKey(kind, key)
 	if err == nil {
-		id, err = c.h.Cluster.Coordinator(kind, key)
+		id, err = c.awaitCoordinator(kind, key)
 	}
 	e, ok := c.reachable(id)
 	if err == nil && !ok {
@@ -49,6 +52,22 @@ func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.Fin
 		return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
 	return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: int32(id), Host: e.Host, Port: e.Port, ErrorMessage: new(string)}
+}
+
+// awaitCoordinator returns the coordinator of a key, after its move if necessary.
+//
+// A broker without a lease names the last coordinator that it knows, even itself. When etcd is down,
+// that is every broker, and KafkaJS stops a consumer for good if all of them fail or report an error.
+func (c *call) awaitCoordinator(kind cluster.CoordinatorType, key string) (kafka.BrokerID, error) {
+	log := c.h.Cluster.CoordinatorLog(kind, key)
+	c.awaitMoves(log)
+	id, err := c.h.Cluster.Coordinator(kind, key)
+	if err != nil && !c.h.Cluster.Serving() {
+		if owners := c.h.Cluster.Assignment(log.Topic, log.Partition).Replicas; len(owners) > 0 {
+			return kafka.BrokerID(owners[0]), nil
+		}
+	}
+	return id, err
 }
 
 func (c *call) checkCoordinatorKey(kind cluster.CoordinatorType, key string) error {

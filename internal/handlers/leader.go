@@ -16,30 +16,33 @@ func (h *Handlers) leads(t *metadata.Topic, index int32) bool {
 	return h.Cluster.Assignment(t.ID, index).Leader == h.Cluster.Self()
 }
 
+// isMisdirected reports whether err says that this broker does not hold a partition's log.
+func isMisdirected(err error) bool { return kafka.CodeOf(err) == kafka.NotLeaderOrFollower }
+
 var errNoLeader = kafka.Errorf(kafka.LeaderNotAvailable, "the partition has no leader")
 
 // leaderHint returns the current leader if err means that the client's is outdated and
 // this broker knows better (KIP-951). Otherwise it returns nil.
-func (c *call) leaderHint(topic kafka.TopicID, index int32, err error) *message.LeaderIDAndEpoch {
+func (s *session) leaderHint(topic kafka.TopicID, index int32, err error) *message.LeaderIDAndEpoch {
 	code := kafka.CodeOf(err)
-	if code != kafka.FencedLeaderEpoch && code != kafka.NotLeaderOrFollower || !c.h.Cluster.Serving() {
+	if code != kafka.FencedLeaderEpoch && code != kafka.NotLeaderOrFollower || !s.h.Cluster.Serving() {
 		return nil
 	}
-	a := c.h.Cluster.Assignment(topic, index)
-	if _, ok := c.reachable(a.Leader); !ok || code == kafka.NotLeaderOrFollower && a.Leader == c.h.Cluster.Self() {
+	a := s.h.Cluster.Assignment(topic, index)
+	if _, ok := s.reachable(a.Leader); !ok || code == kafka.NotLeaderOrFollower && a.Leader == s.h.Cluster.Self() {
 		return nil
 	}
 	return &message.LeaderIDAndEpoch{LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch}
 }
 
 // withEndpoint adds the address of a hinted leader to nodes. hint may be nil.
-func (c *call) withEndpoint(nodes []message.NodeEndpoint, hint *message.LeaderIDAndEpoch) []message.NodeEndpoint {
+func (s *session) withEndpoint(nodes []message.NodeEndpoint, hint *message.LeaderIDAndEpoch) []message.NodeEndpoint {
 	if hint == nil || slices.ContainsFunc(nodes, func(n message.NodeEndpoint) bool { return n.NodeID == hint.LeaderID }) {
 		return nodes
 	}
 	leader := kafka.BrokerID(hint.LeaderID)
-	if e, ok := c.reachable(leader); ok {
-		nodes = append(nodes, message.NodeEndpoint{NodeID: hint.LeaderID, Host: e.Host, Port: e.Port, Rack: c.h.rack(leader)})
+	if e, ok := s.reachable(leader); ok {
+		nodes = append(nodes, message.NodeEndpoint{NodeID: hint.LeaderID, Host: e.Host, Port: e.Port, Rack: s.h.rack(leader)})
 	}
 	return nodes
 }
@@ -82,30 +85,4 @@ func (c *call) awaitLeaders(topics []*metadata.Topic, errs []error, timeoutMs in
 			return
 		}
 	}
-}
-
-// handoverWait is how long a request that names a topic waits for its leaders.
-const handoverWait = 250 * time.Millisecond
-
-// awaitHandover waits briefly if a topic has a partition without a leader, as it does
-// during a handover or just after its creation. A client that saw this would back off
-// for longer. All waits of a request end at the same time.
-func (c *call) awaitHandover(ref topicRef) {
-	t, ok := ref.find(c.topics())
-	if !ok || !c.h.clustered() || c.h.hasLeaders(t) || !c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
-		return
-	}
-	defer c.addWait(time.Now())
-	ctx, cancel := context.WithDeadline(c.ctx, c.now.Add(handoverWait))
-	defer cancel()
-	_ = c.h.Cluster.AwaitLeaders(ctx, t.ID, t.Partitions) // the response reports the missing leaders
-}
-
-func (h *Handlers) hasLeaders(t *metadata.Topic) bool {
-	for index := range t.Partitions {
-		if h.Cluster.Assignment(t.ID, index).Leader == cluster.NoBroker {
-			return false
-		}
-	}
-	return true
 }

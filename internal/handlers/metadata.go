@@ -13,6 +13,7 @@ import (
 // Differs from Kafka:
 //   - The response that triggers auto-creation describes the topic, unless that name was
 //     just deleted (Kafka: UNKNOWN_TOPIC_OR_PARTITION until the creation completes).
+//   - It waits for the leaders of moving partitions (move.go).
 //   - __consumer_offsets is described only if the request names it.
 //   - A topic with neither name nor ID is UNKNOWN_TOPIC_ID (Kafka: UNKNOWN_SERVER_ERROR).
 func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.MetadataResponse, error) {
@@ -23,41 +24,57 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 	if err != nil {
 		return nil, err
 	}
-	for i := range topics {
-		c.awaitHandover(refOf(&topics[i]))
-	}
-	resp := &message.MetadataResponse{
-		ClusterID:                   new(h.Cluster.ID()),
-		ControllerID:                int32(c.controller()),
-		ClusterAuthorizedOperations: message.NoOperations,
-	}
-	for _, id := range h.Cluster.Brokers() {
-		if e, ok := c.reachable(id); ok {
-			resp.Brokers = append(resp.Brokers, message.MetadataResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: h.rack(id)})
-		}
-	}
+	resp := &message.MetadataResponse{ClusterID: new(h.Cluster.ID()), ClusterAuthorizedOperations: message.NoOperations}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
 	}
+	var bytes int
 	if req.Topics == nil || c.header.Version == 0 && len(req.Topics) == 0 {
 		listed, partitions := c.listedCounts()
-		if err := c.prepareResponse((listed + partitions) * metadataItemBytes); err != nil {
+		bytes = (listed + partitions) * metadataItemBytes
+		if err := c.prepareResponse(bytes); err != nil {
 			return nil, err
 		}
 		resp.Topics = c.allTopics(req)
-		c.markLeaderless(resp)
-		return resp, nil
+	} else {
+		var withheld map[string]bool
+		if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
+			withheld = c.autoCreate(topics)
+		}
+		bytes = c.countMetadataItems(topics) * metadataItemBytes
+		if err := c.reserve(bytes, smallResponse); err != nil {
+			return nil, err
+		}
+		resp.Topics = c.requestedTopics(topics, withheld, req)
 	}
-	var withheld map[string]bool
-	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
-		withheld = c.autoCreate(topics)
-	}
-	if err := c.reserve(c.countMetadataItems(topics)*metadataItemBytes, smallResponse); err != nil {
+	if err := c.awaitMetadataLeaders(resp.Topics, bytes); err != nil {
 		return nil, err
 	}
-	resp.Topics = c.requestedTopics(topics, withheld, req)
+	resp.Brokers = c.listedBrokers()
+	resp.ControllerID = int32(c.controller())
 	c.markLeaderless(resp)
 	return resp, nil
+}
+
+// awaitMetadataLeaders fills in the leaders of the listed partitions that are moving.
+func (c *call) awaitMetadataLeaders(topics []message.MetadataResponseTopic, bytes int) error {
+	leaderless := func() (logs []cluster.LogID) {
+		for _, t := range topics {
+			for i := range t.Partitions {
+				if p := &t.Partitions[i]; p.LeaderID == int32(cluster.NoBroker) {
+					logs = append(logs, cluster.LogID{Topic: t.TopicID, Partition: p.PartitionIndex})
+				}
+			}
+		}
+		return logs
+	}
+	return c.awaitListedLeaders(bytes, leaderless, func() {
+		for _, listed := range topics {
+			if t, ok := c.topics().TopicByID(listed.TopicID); ok {
+				c.describeLeaders(t, listed.Partitions)
+			}
+		}
+	})
 }
 
 // markLeaderless sets the error of each partition whose leader is not among the
@@ -216,13 +233,17 @@ func (c *call) describeTopic(t *metadata.Topic, req *message.MetadataRequest) me
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(t.Name))
 	}
 	topic.Partitions = make([]message.MetadataResponsePartition, t.Partitions)
+	c.describeLeaders(t, topic.Partitions)
+	return topic
+}
+
+func (c *call) describeLeaders(t *metadata.Topic, partitions []message.MetadataResponsePartition) {
 	assignment := c.assignmentsInRack(t)
-	for i := range topic.Partitions {
+	for i := range partitions {
 		a := assignment(int32(i))
-		topic.Partitions[i] = message.MetadataResponsePartition{
+		partitions[i] = message.MetadataResponsePartition{
 			PartitionIndex: int32(i), LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, ReplicaNodes: a.Replicas, IsrNodes: a.ISR,
 			OfflineReplicas: offlineReplicas(a),
 		}
 	}
-	return topic
 }

@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
@@ -27,6 +28,7 @@ import (
 //     connection, because the response is already encoded.
 //   - In a cluster, acks=1 also waits for the upload, and a timeout closes the
 //     connection (Kafka: REQUEST_TIMED_OUT).
+//   - The rejection of a moving partition waits until it can name the new leader.
 //   - A batch with kafka.KeepOffsetsTag needs AlterConfigs on its topic. It is
 //     OFFSET_OUT_OF_RANGE unless the log ends at its base offset.
 func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.ProduceResponse, error) {
@@ -46,8 +48,10 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	} else {
 		p.appendAll(req)
 		p.appendStaged()
+		p.appendArriving()
 	}
 	c.throttle = bucket.Larger(c.throttle, c.quotas().Charge(model.Produce, c.size, c.now))
+	c.held = p.redirect(req)
 	if h.clustered() {
 		p.trackRejected(req)
 		p.awaitUpload(req)
@@ -104,6 +108,10 @@ type produceCall struct {
 
 	staged      []stagedBatch
 	stagedBytes int
+
+	arriving    []producedBatch
+	awaited     map[cluster.LogID]bool // the logs of arriving
+	misdirected []misdirectedBatch
 }
 
 // validate returns an error that applies to the whole request, if any.
@@ -156,6 +164,14 @@ func (p *produceCall) fail(out *message.ProduceResponsePartition, err error, bad
 	}
 }
 
+// reject is fail for a partition of a topic that exists.
+func (p *produceCall) reject(topic kafka.TopicID, out *message.ProduceResponsePartition, err error, bad []record.RecordError) {
+	p.fail(out, err, bad)
+	if isMisdirected(err) {
+		p.misdirected = append(p.misdirected, misdirectedBatch{cluster.LogID{Topic: topic, Partition: out.Index}, out})
+	}
+}
+
 func (p *produceCall) appendAll(req *message.ProduceRequest) {
 	for i := range req.TopicData {
 		requested, out := &req.TopicData[i], &p.resp.Responses[i]
@@ -168,7 +184,10 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 			continue
 		}
 		for j := range requested.PartitionData {
-			p.appendTo(t, requested, j, &out.PartitionResponses[j])
+			b := producedBatch{t, requested, j, &out.PartitionResponses[j]}
+			if !p.postpone(b) {
+				p.append(b)
+			}
 		}
 		p.c.throttle = bucket.Larger(p.c.quotas().ChargeTopic(t.Name, recordBytes(requested), p.c.now), p.c.throttle)
 	}
@@ -185,20 +204,33 @@ func (p *produceCall) topic(requested *message.ProduceTopic) (*metadata.Topic, e
 	return t, err
 }
 
-// appendTo appends the records of a topic's i-th entry and fills in its result.
-func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i int, out *message.ProduceResponsePartition) {
-	requested := &topic.PartitionData[i]
+// producedBatch is a partition's entry in the request, and its result.
+type producedBatch struct {
+	t     *metadata.Topic
+	topic *message.ProduceTopic
+	index int // in topic.PartitionData
+	out   *message.ProduceResponsePartition
+}
+
+func (b producedBatch) log() cluster.LogID {
+	return cluster.LogID{Topic: b.t.ID, Partition: b.out.Index}
+}
+
+// append appends a batch and fills in its result.
+func (p *produceCall) append(b producedBatch) {
+	t, requested, out := b.t, &b.topic.PartitionData[b.index], b.out
 	log, err := p.c.partition(t, requested.Index)
 	if err == nil {
-		err = p.c.rejected.check(topic, requested)
+		err = p.checkHeld(b.log())
+	}
+	if err == nil {
+		err = p.c.rejected.check(b.topic, requested)
 	}
 	if err == nil && requested.KeepOffsets {
 		err = p.c.authorize(kafka.OpAlterConfigs, kafka.TopicResource(t.Name))
 	}
 	if err != nil {
-		p.fail(out, err, nil)
-		out.CurrentLeader = p.c.leaderHint(t.ID, out.Index, err)
-		p.resp.NodeEndpoints = p.c.withEndpoint(p.resp.NodeEndpoints, out.CurrentLeader)
+		p.reject(t.ID, out, err, nil)
 		return
 	}
 	o := partition.AppendOptions{
@@ -222,7 +254,7 @@ func (p *produceCall) setResult(log *partition.Partition, out *message.ProduceRe
 		p.commits.Add(log, at)
 		return
 	}
-	p.fail(out, err, bad)
+	p.reject(log.TopicID(), out, err, bad)
 	if !isValidationError(kafka.CodeOf(err)) || len(bad) > 0 {
 		out.LogStartOffset = log.Offsets().Start
 	}

@@ -55,7 +55,7 @@ func (p *produceCall) appendStaged() {
 	for i, err := range p.joinTxn(p.txnV2(), participants...) {
 		b := &p.staged[i]
 		if err != nil {
-			p.fail(b.out, err, nil)
+			p.reject(b.log.TopicID(), b.out, err, nil)
 			continue
 		}
 		at, err := p.appendVerified(b)

@@ -27,7 +27,6 @@ type fakeRemote struct {
 	storage.Store
 
 	leader    kafka.BrokerID // of every partition
-	handover  <-chan time.Time
 	cutOff    bool
 	moves     []cluster.Move
 	fullUntil time.Time     // end of the backpressure
@@ -57,16 +56,6 @@ func (f *fakeRemote) Pinned(kafka.TopicID, int32) bool { return len(f.moves) > 0
 
 func (f *fakeRemote) Assignment(kafka.TopicID, int32) cluster.Assignment {
 	return cluster.Assignment{Leader: f.leader}
-}
-
-// AwaitLeaders makes broker 2 the leader at the end of the handover.
-func (f *fakeRemote) AwaitLeaders(ctx context.Context, _ kafka.TopicID, _ int32) error {
-	select {
-	case <-f.handover:
-		f.leader = 2
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }
 
 func (f *fakeRemote) Reassign(_ context.Context, targets map[cluster.LogID]kafka.BrokerID) error {
@@ -312,8 +301,11 @@ func TestCutOffBrokerSendsClientsAway(t *testing.T) {
 			}
 		}
 		p.send(kafka.KeyMetadata, 1, &message.MetadataRequest{}) // the first one gets a response
+		if !p.send(kafka.KeyFindCoordinator, 1, &message.FindCoordinatorRequest{}).Close {
+			t.Error("the connection stays open after FindCoordinator")
+		}
 		for key, req := range map[kafka.APIKey]codec.Message{
-			kafka.KeyMetadata: &message.MetadataRequest{}, kafka.KeyFindCoordinator: &message.FindCoordinatorRequest{},
+			kafka.KeyMetadata: &message.MetadataRequest{}, kafka.KeyDescribeCluster: &message.DescribeClusterRequest{},
 		} {
 			if _, err := p.try(key, 1, req); !errors.Is(err, errNotServing) {
 				t.Errorf("%s: got %v, want a closed connection", key, err)
@@ -336,19 +328,6 @@ func TestPartitionWithoutLeader(t *testing.T) {
 		p.get(kafka.KeyElectLeaders, 2, &message.ElectLeadersRequest{TopicPartitions: []message.ElectLeadersTopic{{Topic: "t", Partitions: []int32{0}}}}, &election)
 		if got := election.ReplicaElectionResults[0].PartitionResult[0].ErrorCode; got != kafka.PreferredLeaderNotAvailable {
 			t.Errorf("got %s, want PREFERRED_LEADER_NOT_AVAILABLE", got)
-		}
-	})
-}
-
-func TestMetadataWaitsBrieflyForHandover(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		f.leader, f.handover = cluster.NoBroker, time.After(handoverWait*3/2)
-		for _, want := range []int32{-1, 2} {
-			var meta message.MetadataResponse
-			r.connect(plainListener).get(kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("t")}}}, &meta)
-			if got := meta.Topics[0].Partitions[0].LeaderID; got != want {
-				t.Errorf("got leader %d, want %d", got, want)
-			}
 		}
 	})
 }

@@ -19,7 +19,7 @@ import (
 
 // session is the state of one connection. The server calls its methods sequentially,
 // except for Sent, which may overlap a later request. Other goroutines may read only
-// conn, login, identity and activity.
+// conn, login, identity and activity, and use heldLogs and moveWaits.
 type session struct {
 	h               *Handlers
 	conn            server.Conn
@@ -51,6 +51,8 @@ type session struct {
 
 	sawCluster bool // a request has asked for brokers or leaders
 	rejected   rejectedBatches
+	heldLogs   heldLogs
+	moveWaits  moveWaits
 	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
 	flow        turns.Flow // for Backlog.AdmitProduce

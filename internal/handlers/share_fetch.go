@@ -75,6 +75,8 @@ type shareFetchCall struct {
 	session  group.ShareSession
 	acks     map[share.Key]error
 
+	interrupted bool // not even a move is waited for
+
 	partitions []sharePartition
 	positions  []*share.Position // of partitions
 	cut        bool              // a rate limit has kept records out of the response

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"kaasd/internal/cluster"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota/bucket"
 	"kaasd/internal/storage"
 )
 
@@ -24,8 +24,12 @@ func (f *shareFetchCall) await() error {
 			return nil
 		}
 		found, more := f.scan()
+		if found == 0 && !more && !f.missed && f.awaitMoves() {
+			f.dropRevoked()
+			continue
+		}
 		if found < minBytes && !more && !f.missed && !f.expired() {
-			f.park(minBytes-found, topicThrottle)
+			f.park(minBytes-found, f.c.wakeAt(f.limitWaits(), topicThrottle), nil)
 			f.dropRevoked()
 			continue
 		}
@@ -38,6 +42,33 @@ func (f *shareFetchCall) await() error {
 		f.c.refundGrant()
 	}
 	return context.Cause(f.c.ctx)
+}
+
+// awaitMoves parks the fetch if partitions were rejected because they are moving, even beyond its
+// deadline. It reports whether it did.
+func (f *shareFetchCall) awaitMoves() bool {
+	if f.interrupted {
+		return false
+	}
+	var logs []cluster.LogID
+	for i := range f.partitions {
+		if p := &f.partitions[i]; isMisdirected(p.Err) {
+			logs = append(logs, cluster.LogID{Topic: p.Topic, Partition: p.Partition})
+		}
+	}
+	moved, stop := f.c.watchMoves(logs)
+	if moved == nil {
+		return false
+	}
+	defer stop()
+	f.park(1, f.c.fetchTime.Add(moveAllowance), moved)
+	for i := range f.partitions {
+		p := &f.partitions[i]
+		if isMisdirected(p.Err) && f.c.h.Cluster.Assignment(p.Topic, p.Partition).Leader == f.c.h.Cluster.Self() {
+			p.log, p.Err = f.c.h.Partitions.GetByID(p.Topic, p.Partition)
+		}
+	}
+	return true
 }
 
 // dropRevoked fails the partitions of the imports that were revoked during the wait.
@@ -53,7 +84,10 @@ func (f *shareFetchCall) dropRevoked() {
 
 func (f *shareFetchCall) expired() bool { return !f.c.fetchTime.Before(f.deadline) }
 
-func (f *shareFetchCall) endWait() { f.deadline = f.c.now }
+func (f *shareFetchCall) endWait() {
+	f.deadline = f.c.now
+	f.interrupted = true
+}
 
 // minBlockedWait is the shortest wait of a fetch that its member's own locks block.
 const minBlockedWait = time.Millisecond
@@ -78,9 +112,22 @@ func (f *shareFetchCall) limitWait(d time.Duration) {
 	}
 }
 
+// limitWaits shortens the wait for the partitions that appends cannot help, and returns its end.
+func (f *shareFetchCall) limitWaits() time.Time {
+	for i := range f.partitions {
+		switch p := &f.partitions[i]; {
+		case isMisdirected(p.Err):
+			f.limitWait(movedWait)
+		case !p.readable():
+			f.limitBlockedWait(p)
+		}
+	}
+	return f.deadline
+}
+
 // park waits until the missing bytes are appended, records become available in the
-// group, a download or a topic's throttle ends, or the deadline passes.
-func (f *shareFetchCall) park(missing int, topicThrottle bucket.Throttle) {
+// group, a download ends, moved is closed, or the deadline passes.
+func (f *shareFetchCall) park(missing int, deadline time.Time, moved <-chan struct{}) {
 	defer f.c.addWait(time.Now())
 	f.release()
 	f.c.request.Keep(int64((len(f.partitions) + len(f.acks)) * sharePartitionBytes))
@@ -89,13 +136,8 @@ func (f *shareFetchCall) park(missing int, topicThrottle bucket.Throttle) {
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.config.ReadCommitted
 	for i := range f.partitions {
-		switch p := &f.partitions[i]; {
-		case p.readable():
+		if p := &f.partitions[i]; p.readable() {
 			defer p.log.Watch(w, p.offsets.HighWatermark)()
-		case kafka.CodeOf(p.Err) == kafka.NotLeaderOrFollower:
-			f.limitWait(movedWait)
-		default:
-			f.limitBlockedWait(p)
 		}
 	}
 	if f.downloads.any() {
@@ -103,10 +145,11 @@ func (f *shareFetchCall) park(missing int, topicThrottle bucket.Throttle) {
 	}
 	changed, stop := f.session.Watch()
 	defer stop()
-	timer := time.NewTimer(time.Until(f.c.wakeAt(f.deadline, topicThrottle)))
+	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	select {
 	case <-w.C():
+	case <-moved:
 	case <-changed:
 	case <-timer.C:
 	case <-parked.Done():

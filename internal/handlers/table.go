@@ -19,7 +19,7 @@ func (h *Handlers) table() []route {
 		on(kafka.KeyMetadata, 0, 13, h.metadata).whileServing().consistent(),
 		on(kafka.KeyOffsetCommit, 2, 10, h.offsetCommit),
 		on(kafka.KeyOffsetFetch, 1, 10, h.offsetFetch),
-		on(kafka.KeyFindCoordinator, 0, 6, h.findCoordinator).whileServing(),
+		on(kafka.KeyFindCoordinator, 0, 6, h.findCoordinator),
 		on(kafka.KeyJoinGroup, 0, 9, h.joinGroup),
 		on(kafka.KeyHeartbeat, 0, 4, h.heartbeat),
 		on(kafka.KeyLeaveGroup, 0, 5, h.leaveGroup),

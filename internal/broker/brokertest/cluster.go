@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,7 +51,17 @@ func StartCluster(t testing.TB, n int, options ...func(*broker.Config)) *Cluster
 	for id := range kafka.BrokerID(n) {
 		c.Start(id + 1)
 	}
+	t.Cleanup(c.stopAll)
 	return c
+}
+
+// stopAll stops the brokers at once. One after another, each would stay for a second after its handover.
+func (c *Cluster) stopAll() {
+	var stopping sync.WaitGroup
+	for _, b := range c.brokers {
+		stopping.Go(b.Stop)
+	}
+	stopping.Wait()
 }
 
 // Start adds or restarts a broker, and waits until it has its share of the logs.

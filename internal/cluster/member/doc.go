@@ -13,7 +13,8 @@
 //     transfers it. A release is never undone: if the request is withdrawn, the owner
 //     leaves the log without an owner, and the controller assigns it again.
 //
-// The new owner marks the log as loaded, and only then do brokers advertise it.
+// The new owner marks the log as loaded, and only then do brokers advertise it. Requests may
+// wait for that; see Member.Moving.
 //
 // Every write compares the writer's registration and the revision of the key that it
 // changes. A write that arrives late or twice therefore has no effect, and an unknown

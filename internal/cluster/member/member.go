@@ -32,6 +32,8 @@ type Member struct {
 	session atomic.Pointer[session]       // nil between sessions
 	joined  chan struct{}
 
+	catalogChanged atomic.Pointer[time.Time] // when a log without an owner key may have appeared
+
 	lease kv.Lease // the last one granted, until it is revoked; used only by Run
 }
 
@@ -43,6 +45,7 @@ func New(opts Options, log *zap.Logger, reg prometheus.Registerer) *Member {
 	}))
 	m.view.Store(newView(&registry.State{}))
 	m.changed.Store(new(make(chan struct{})))
+	m.catalogChanged.Store(new(time.Now()))
 	m.metrics = newMetrics(m, reg)
 	return m
 }
@@ -52,12 +55,16 @@ func (m *Member) Joined() <-chan struct{} { return m.joined }
 
 // CatalogChanged must be called after topics or partitions were added or removed. It
 // does not block.
-func (m *Member) CatalogChanged() { m.notify() }
+func (m *Member) CatalogChanged() {
+	m.catalogChanged.Store(new(time.Now()))
+	m.notify()
+}
 
 // Run keeps the broker registered until ctx is canceled, and then hands its logs over.
 // It fails if the broker cannot be part of the cluster, for example with a
 // *registry.MismatchError.
 func (m *Member) Run(ctx context.Context) error {
+	m.CatalogChanged() // until the view is loaded, every log looks new
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	following, stopFollowing := context.WithCancel(context.WithoutCancel(ctx))

@@ -30,8 +30,12 @@ func TestCleanStopReleasesEveryLog(t *testing.T) {
 			start := time.Now()
 			must(t, c.brokers[kafka.BrokerID(i+1)].stop())
 			c.expectAfter(0, want)
-			if took := time.Since(start); took > instant {
-				t.Errorf("stopping broker %d took %v", i+1, took)
+			stay := stayAfterHandover
+			if want[cluster.NoBroker] > 0 {
+				stay = 0 // the last broker
+			}
+			if took := time.Since(start); took < stay || took > stay+instant {
+				t.Errorf("stopping broker %d took %v, want just over %v", i+1, took, stay)
 			}
 		}
 		for log, w := range c.writers {

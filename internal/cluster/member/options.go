@@ -78,6 +78,8 @@ type Session struct {
 	Fence       kv.Cond     // holds while the incarnation is registered
 	Serving     func() bool // reports whether the lease is known to be valid
 	Fenced      func()      // ends the session after Fence has failed
+	// Stopping must be called when Release is about to reject a log's appends.
+	Stopping func(storage.Partition)
 }
 
 // StoreHealth reports on access to the object store.

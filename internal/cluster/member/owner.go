@@ -108,12 +108,17 @@ func (o *owner) prune(state *registry.State) {
 			l.cancel()
 		case !exists:
 			o.opts.Logs.Drop(l.partition)
-			delete(o.logs, id)
+			o.forget(id)
 		case l.phase == released && !o.holds(l, state.Owners[id]):
 			o.metrics.handovers.Inc()
-			delete(o.logs, id)
+			o.forget(id)
 		}
 	}
+}
+
+func (o *owner) forget(id cluster.LogID) {
+	delete(o.logs, id)
+	o.stopped.Delete(id)
 }
 
 // adopt adds the newly assigned logs, once the catalog has them.

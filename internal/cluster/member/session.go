@@ -21,6 +21,10 @@ import (
 // startTimeout limits how long a broker stays registered without starting to work.
 const startTimeout = 10 * time.Second
 
+// stayAfterHandover lets the responses that name the new leaders reach their clients, along with
+// those to the requests that were on their way.
+const stayAfterHandover = time.Second
+
 var errUnregistered = errors.New("the broker is not registered in etcd")
 
 // session is one incarnation of the broker.
@@ -38,6 +42,7 @@ type session struct {
 	validFor atomic.Int64 // time.Duration from granted in which the lease cannot expire
 	leaving  atomic.Bool
 	stuck    atomic.Bool // a log has been loading or releasing for more than a lease
+	stopped  sync.Map    // the time.Time of Session.Stopping, by the cluster.LogID of an owned log
 
 	reads      atomic.Uint64       // number of confirming reads started
 	confirming *semaphore.Weighted // held during such a read; guards confirmed
@@ -65,7 +70,8 @@ func (s *session) start(ctx context.Context) error {
 	}
 	s.begun = true
 	fenced := func() { s.cancel(errUnregistered) }
-	if err := s.opts.Logs.Begin(ctx, Session{Incarnation: s.incarnation, Fence: s.fence(), Serving: s.valid, Fenced: fenced}); err != nil {
+	session := Session{Incarnation: s.incarnation, Fence: s.fence(), Serving: s.valid, Fenced: fenced, Stopping: s.noteStopping}
+	if err := s.opts.Logs.Begin(ctx, session); err != nil {
 		return err
 	}
 	s.tasks.Go(func() { s.reconcile(s.syncRegistration) })
@@ -144,13 +150,13 @@ func (s *session) leave() {
 		s.log.Warn("handover did not complete; other brokers take over the remaining logs", zap.Int("logs", len(s.owned(s.State()))))
 		return
 	}
-	// Stay a moment longer, so that connected clients learn the new leaders from here.
-	ctx, cancel = context.WithTimeout(ctx, s.opts.heartbeat())
+	if len(logs) == 0 {
+		return
+	}
+	s.AwaitMoves(ctx, logs)
+	ctx, cancel = context.WithTimeout(ctx, stayAfterHandover)
 	defer cancel()
-	_ = s.await(ctx, func(state *registry.State) bool {
-		leaderless := func(log cluster.LogID) bool { return state.Leader(log) == cluster.NoBroker }
-		return len(state.Accepting()) == 0 || !slices.ContainsFunc(logs, leaderless)
-	})
+	_ = s.await(ctx, allLeaving)
 }
 
 func (s *session) owned(state *registry.State) []cluster.LogID {

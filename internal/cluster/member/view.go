@@ -157,14 +157,8 @@ func (m *Member) Assignment(topic kafka.TopicID, index int32) cluster.Assignment
 
 // Coordinator returns the leader of the log that holds a key.
 func (m *Member) Coordinator(t cluster.CoordinatorType, key string) (kafka.BrokerID, error) {
-	topic := m.opts.GroupLog
-	if t == cluster.TransactionCoordinator {
-		topic = m.opts.TransactionLog
-	}
-	if t == cluster.ShareCoordinator {
-		key = shareGroup(key)
-	}
-	leader := m.Assignment(topic, cluster.ShardOf(key, m.opts.Identity.Shards)).Leader
+	log := m.CoordinatorLog(t, key)
+	leader := m.Assignment(log.Topic, log.Partition).Leader
 	if leader == cluster.NoBroker {
 		return leader, kafka.Errorf(kafka.CoordinatorNotAvailable, "the coordinator is moving to another broker")
 	}

@@ -25,7 +25,7 @@ const (
 )
 
 func parseState(values map[string]string) (*State, error) {
-	s := &State{Owners: map[cluster.LogID]*Owner{}}
+	s := &State{Owners: map[cluster.LogID]*Owner{}, Leaderless: map[cluster.LogID]time.Time{}}
 	for key, value := range values {
 		if err := s.apply(kv.Event{Entry: kv.Entry{Key: key, Value: []byte(value)}}); err != nil {
 			return nil, err
@@ -46,6 +46,8 @@ func TestReadsVersion1(t *testing.T) {
 			QuotaModel: "kafka", QuotaScope: "broker", Release: "1.0", Started: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), Leaving: true,
 		}},
 		Owners: map[cluster.LogID]*Owner{{Topic: kafka.TopicID{15: 2}, Partition: 5}: {Epoch: 12, Broker: 2, Incarnation: "ab", Loaded: true, Target: 3, Pin: -1}},
+
+		Leaderless: map[cluster.LogID]time.Time{},
 	}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("state: %v (-want +got):\n%s", err, diff)

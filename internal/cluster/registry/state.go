@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/kafka"
@@ -22,6 +23,8 @@ type State struct {
 	Revision kv.Revision
 	Brokers  []*Broker // live brokers, sorted by ID
 	Owners   map[cluster.LogID]*Owner
+	// Leaderless has the time at which this process first saw each of Owners without a leader.
+	Leaderless map[cluster.LogID]time.Time
 }
 
 // Broker returns the live broker with an ID, or nil.
@@ -90,7 +93,7 @@ func readState(ctx context.Context, store kv.Store, prefix string) (*State, erro
 	if err != nil {
 		return nil, fmt.Errorf("list brokers and owners: %w", err)
 	}
-	s := &State{Revision: revision, Owners: make(map[cluster.LogID]*Owner, len(entries))}
+	s := &State{Revision: revision, Owners: make(map[cluster.LogID]*Owner, len(entries)), Leaderless: map[cluster.LogID]time.Time{}}
 	for _, e := range entries {
 		if err := s.apply(kv.Event{Entry: e}); err != nil {
 			return nil, err
@@ -111,7 +114,7 @@ func Follow(ctx context.Context, store kv.Store, publish func(*State)) error {
 		if err != nil {
 			return fmt.Errorf("watch brokers and owners: %w", err)
 		}
-		s = &State{Revision: s.Revision, Brokers: slices.Clone(s.Brokers), Owners: maps.Clone(s.Owners)}
+		s = &State{Revision: s.Revision, Brokers: slices.Clone(s.Brokers), Owners: maps.Clone(s.Owners), Leaderless: maps.Clone(s.Leaderless)}
 		for _, e := range events {
 			if err := s.apply(e); err != nil {
 				return err
@@ -128,6 +131,9 @@ func (s *State) apply(e kv.Event) (err error) {
 	switch {
 	case strings.HasPrefix(e.Key, brokerPrefix):
 		err = s.applyBroker(e)
+		for log := range s.Owners {
+			s.trackLeader(log)
+		}
 	case strings.HasPrefix(e.Key, ownerPrefix):
 		err = s.applyOwner(e)
 	}
@@ -158,8 +164,18 @@ func (s *State) applyOwner(e kv.Event) error {
 	}
 	if e.Deleted {
 		delete(s.Owners, log)
+		delete(s.Leaderless, log)
 		return nil
 	}
 	s.Owners[log], err = decodeOwner(e.Entry)
+	s.trackLeader(log)
 	return err
+}
+
+func (s *State) trackLeader(log cluster.LogID) {
+	if s.Leader(log) != cluster.NoBroker {
+		delete(s.Leaderless, log)
+	} else if s.Leaderless[log].IsZero() {
+		s.Leaderless[log] = time.Now()
+	}
 }

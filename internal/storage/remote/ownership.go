@@ -181,6 +181,9 @@ func (l *Log) drain(ctx context.Context) error {
 		after := l.tailBytes()
 		shrinking = after > wal.ObjectBytes && after < before/4*3
 	}
+	if stopping := l.session.Stopping; stopping != nil {
+		stopping(l.partition)
+	}
 	l.setReleasing(true)
 	err := l.checkpoint(ctx)
 	l.setReleasing(err == nil)

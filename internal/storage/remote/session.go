@@ -17,6 +17,7 @@ import (
 
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/limit"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
@@ -34,6 +35,9 @@ type Session struct {
 	// Fenced is called at most once, on its own goroutine, when the store has dropped
 	// all logs and needs a new incarnation.
 	Fenced func()
+
+	// Stopping, if set, is called when Release is about to reject a log's appends. It must not block.
+	Stopping func(storage.Partition)
 }
 
 // session is the state of a Store that ends with an incarnation.
