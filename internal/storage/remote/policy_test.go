@@ -25,6 +25,12 @@ func (n *node) untilCheckpoint(l storage.Log) time.Duration {
 	return time.Since(start).Truncate(time.Second)
 }
 
+// unshifted gives the first tail of an empty log its full limits. Otherwise only one log of a node has them.
+func unshifted(l storage.Log) storage.Log {
+	l.(*Log).spread.settled = true
+	return l
+}
+
 func (n *node) failCheckpoints() {
 	n.bucket.SetHook(func(call objecttest.Call) (f fault.Fault) {
 		if strings.HasPrefix(call.Name, "log/") {
@@ -71,7 +77,7 @@ func TestSmallTailStaysNearTheHead(t *testing.T) {
 		simulate(t, func(c *cluster) {
 			c.options.WALInterval = tt.perObject
 			n := c.start()
-			small, busy := n.own(0), n.own(1)
+			small, busy := unshifted(n.own(0)), n.own(1)
 			c.commit(small, "a")
 			got := elapsed(func() {
 				for range lazyObjects {
@@ -134,7 +140,7 @@ func TestWaitingTailKeepsItsWAL(t *testing.T) {
 		simulate(t, func(c *cluster) {
 			c.options.GCDelay = 0
 			n := c.start()
-			small, other := n.own(0), n.own(1)
+			small, other := unshifted(n.own(0)), n.own(1)
 			c.commit(other, "x")
 			c.commit(small, "a")
 			c.must(other.(*Log).checkpoint(c.Context()))
