@@ -11,7 +11,7 @@ fullnameOverride: ""
 
 # Kafka listeners by name. protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 # Optional: nodePort, and advertised (host:port; the default is the Service's name).
-# In cluster mode the default is the pod's name, and advertised must use $(POD_INDEX).
+# In cluster mode, cluster.fixedAddresses selects the default, and advertised must use $(POD_INDEX).
 # With service, a listener gets its own Service, and in cluster mode also one for each broker.
 # Its keys are type, annotations, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges.
 listeners:
@@ -30,10 +30,15 @@ config:
 cluster:
   enabled: false
   replicas: 3
+  # Stops all brokers and changes nothing else. replicas=0 would also delete their Services.
+  stopped: false
+  # Gives each broker a Service, and advertises its name, such as kaasd-0.kafka.svc, instead of the pod's.
+  # Clients then need not wait for DNS after a restart. The brokers' certificate must cover these names.
+  fixedAddresses: false
   # A volume source for the cache, such as {ephemeral: {volumeClaimTemplate: ...}}.
   # The default is an emptyDir, with a request for cluster.cache.bytes of ephemeral-storage.
   cacheVolume: {}
-  # With replicas=0, runs a Job that has the brokers' settings and Secrets; see docs/kubernetes.md.
+  # With stopped=true, runs a Job that has the brokers' settings and Secrets; see docs/kubernetes.md.
   job:
     # recover or import.
     command: ""
@@ -64,6 +69,9 @@ cluster:
     # Each member's volume, which should be an SSD. An upgrade cannot change these two.
     size: 10Gi
     storageClass: ""
+    # An upgrade fails if it would restart the members while one is not ready. To go ahead, set this
+    # to the revision that the error names. It does not apply to later upgrades.
+    forceRevision: 0
     # Enough for the highest cluster.fast.commit.rate.
     resources:
       requests: {cpu: 200m, memory: 2Gi}

@@ -3,9 +3,14 @@
 package kubelet
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
+
+// brokers differs from the guide's three, so that a procedure fails if it sets that number.
+const brokers = 4
 
 // TestBundledEtcd takes a cluster from helm install through each procedure of the guide.
 func TestBundledEtcd(t *testing.T) {
@@ -13,94 +18,121 @@ func TestBundledEtcd(t *testing.T) {
 	if s == nil {
 		return
 	}
-	s.write("values.yaml", commonValues+"  cluster.fast.commit.rate: 1MiB\n"+s.clusterValues())
-	s.Run("helm install" + helmArgs + "--values values.yaml --wait --timeout 10m")
-	s.addUser()
-	s.saveClientFile()
-	s.Await(asShop("topic create orders --partitions 6"))
-	s.expectOnlyCertificates()
-	certificate := s.certificate()
-
-	load := s.startLoad()
-	s.awaitFastCommits()
-	s.Run("kubectl -n kafka delete pod kaasd-0 kaasd-etcd-2")
-	load.awaitProgress("the deletion of two pods")
-	s.awaitEtcd()
-	s.awaitBrokers()
-
-	s.loseVolumes("kaasd-etcd-1")
-	load.awaitProgress("the loss of a volume")
-	s.follow(chartGuide, "etcdctl member add")
-	load.awaitProgress("the member's replacement")
-
-	s.upgradeEverything()
-	load.awaitProgress("the upgrade")
-	if s.certificate() != certificate {
-		t.Error("the upgrade has replaced the certificates")
+	values := []string{
+		s.clusterValues(), s.outsideValues(), fmt.Sprintf("cluster: {replicas: %d}", brokers),
+		`config: {cluster.fast.commit.for: "records,offsets"}`,
 	}
+	s.writeValues(append(values, "cluster: {etcd: {storageClass: missing}}")...)
+	s.expectFailure("helm install"+helmArgs+"--values values.yaml --timeout 10s", "post-install")
+	s.writeValues(append(values, "cluster: {etcd: {storageClass: standard}}")...)
+	s.follow(chartGuide, storageClassBlock)
+	s.useCluster()
+	load := s.startLoad()
+	s.expectOnlyCertificates()
 	s.awaitFastCommits()
+
+	s.step("storage class of bound claims", func() {
+		before := s.ids("pvc,pods")
+		s.follow(chartGuide, storageClassBlock)
+		s.awaitEtcd()
+		s.awaitBrokers()
+		s.expectSame("claims and pods", s.ids("pvc,pods"), before)
+	})
+	s.step("rolling restart", func() { s.restartBrokers(load) })
+	s.step("deleted pods", func() {
+		s.Run("kubectl -n kafka delete pod kaasd-0 kaasd-etcd-2")
+		load.awaitProgress("the deletion of two pods")
+		s.awaitEtcd()
+		s.awaitBrokers()
+	})
+	s.step("lost member", func() {
+		s.loseVolumes("kaasd-etcd-1")
+		load.awaitProgress("the loss of a volume")
+		s.expectRefusedUpgrade()
+		s.replaceMember()
+		load.awaitProgress("the member's replacement")
+	})
+	s.step("upgrade", func() {
+		certificate := s.certificate()
+		s.upgradeEverything()
+		load.awaitProgress("the upgrade")
+		s.expectSame("the certificate", s.certificate(), certificate)
+		s.awaitFastCommits()
+	})
 	load.stop()
 
-	s.loseVolumes("kaasd-etcd-0", "kaasd-etcd-1", "kaasd-etcd-2")
-	s.follow(chartGuide, "--set cluster.replicas=0\n   kubectl")
-	s.follow(chartGuide, "delete pvc -l")
-	s.expect(s.follow(chartGuide, "cluster.job.command=recover"), "job kaasd-recover succeeded")
-	s.follow(chartGuide, "sh\n   helm upgrade"+helmArgs+"--reuse-values --set cluster.replicas=3")
-	s.awaitBrokers()
-	load.expectStored("the recovery")
-	s.Run("kubectl -n kafka get configmap kaasd-etcd-formed")
-
-	s.expect(s.follow(chartGuide, "-enddate"), "notAfter")
-	s.follow(chartGuide, "delete secret kaasd-etcd-member")
-	s.awaitBrokers()
-	if s.certificate() == certificate {
-		t.Error("the renewal has kept the certificates")
-	}
-	load.expectStored("the renewal")
-
-	s.Run("helm uninstall kaasd -n kafka")
-	s.Run("kubectl -n kafka wait pod -l app.kubernetes.io/instance=kaasd --for delete --timeout 5m")
-	s.Run("helm install" + helmArgs + "--values values.yaml")
-	s.awaitBrokers()
-	load.expectStored("a new release")
+	s.step("recovery", func() {
+		s.recoverFromBucket()
+		load.expectStored("the recovery")
+	})
+	s.step("renewal", func() {
+		s.renewCertificates()
+		load.expectStored("the renewal")
+	})
+	s.step("new release", func() {
+		s.Run("helm uninstall kaasd -n kafka")
+		s.Run("kubectl -n kafka wait pod -l app.kubernetes.io/instance=kaasd --for delete --timeout 5m")
+		s.Run("helm install" + helmArgs + "--values values.yaml")
+		s.awaitBrokers()
+		s.outside = s.findOutsideListener()
+		load.expectStored("a new release")
+	})
 }
 
-func (s *site) certificate() string {
-	return s.Run(`kubectl -n kafka get secret kaasd-etcd-member -o 'jsonpath={.data.tls\.crt}'`)
+// useCluster waits for a new release, and gives a team its login.
+func (s *site) useCluster() {
+	s.awaitEtcd()
+	s.awaitBrokers()
+	s.outside = s.findOutsideListener()
+	s.addUser()
+	s.saveClientFile()
 }
 
-func (s *site) awaitEtcd() {
+// ids lists the names and UIDs of resources, which tell whether one has been created again.
+func (s *site) ids(resources string) string {
+	return s.Run("kubectl -n kafka get " + resources + " --no-headers -o custom-columns=:.metadata.name,:.metadata.uid")
+}
+
+// shape describes what a procedure must keep: the Services and the number of brokers.
+func (s *site) shape() string {
+	return s.ids("services") + "\n" + s.Run("kubectl -n kafka get statefulset kaasd -o 'jsonpath={.status.readyReplicas} brokers'")
+}
+
+func (s *site) expectSame(subject, got, want string) {
 	s.t.Helper()
-	s.Run("kubectl -n kafka rollout status statefulset/kaasd-etcd --timeout 10m")
+	if got != want {
+		s.t.Fatalf("%s: got\n%s\nwant, as before,\n%s", subject, got, want)
+	}
+}
+
+// expectNoStall allows for one connection attempt that times out, after 10 s. An outdated address costs 30 s or more.
+func expectNoStall(t *testing.T, longestWait time.Duration) {
+	t.Helper()
+	if limit := 20 * time.Second; longestWait > limit {
+		t.Errorf("an acknowledgement took %v, want at most %v", longestWait, limit)
+	}
+}
+
+// restartBrokers restarts each broker just after its advertised name has entered the DNS caches.
+func (s *site) restartBrokers(load *load) {
+	args := s.Run("kubectl -n kafka get pod kaasd-0 -o 'jsonpath={.spec.containers[0].args}'")
+	_, advertised, _ := strings.Cut(args, "--advertised-listeners=CLIENT://")
+	advertised, _, _ = strings.Cut(advertised, ":")
+	for i := range brokers {
+		load.java.lookUp(strings.ReplaceAll(advertised, "$(POD_INDEX)", fmt.Sprint(i)))
+		pod := fmt.Sprint("kaasd-", i)
+		s.Run("kubectl -n kafka delete pod " + pod)
+		s.Await("kubectl -n kafka wait --for condition=Ready pod/" + pod)
+		expectNoStall(s.t, load.awaitProgress("the restart of "+pod))
+	}
 }
 
 // awaitFastCommits waits until each broker has committed records through etcd.
 func (s *site) awaitFastCommits() {
 	s.t.Helper()
-	for _, pod := range []string{"kaasd-0", "kaasd-1", "kaasd-2"} {
-		s.Await("curl -s http://" + pod + `.kaasd-headless.kafka.svc:9404/metrics | grep '^kaasd_cluster_committed_bytes_total{path="etcd"} [1-9]'`)
-	}
-}
-
-// expectOnlyCertificates checks that both ports of etcd serve the brokers' certificate, and no client without one.
-func (s *site) expectOnlyCertificates() {
-	s.Run(`for file in ca.crt tls.crt tls.key; do
-		kubectl -n kafka get secret kaasd-etcd-client -o json | jq -r ".data[\"$file\"]" | base64 -d >$file
-	done`)
-	for _, port := range []string{"2379", "2380"} {
-		get := "curl -sS --http1.1 --cacert ca.crt https://kaasd-etcd-0.kaasd-etcd.kafka.svc:" + port + "/version"
-		s.expect(s.Run(get+" --cert tls.crt --key tls.key"), "etcdserver")
-		s.expectFailure(get)
-	}
-}
-
-// loseVolumes gives members empty volumes, and waits until each has refused to start on its own.
-func (s *site) loseVolumes(members ...string) {
-	s.t.Helper()
-	s.Run("kubectl -n kafka delete --wait=false pvc data-" + strings.Join(members, " data-"))
-	s.Run("kubectl -n kafka delete pod " + strings.Join(members, " "))
-	for _, member := range members {
-		s.Await("kubectl -n kafka logs " + member + ` | grep "couldn't find local name"`)
+	for i := range brokers {
+		s.Await(fmt.Sprintf(`kubectl get --raw /api/v1/namespaces/kafka/pods/kaasd-%d:9404/proxy/metrics |
+			grep '^kaasd_cluster_committed_bytes_total{path="etcd"} [1-9]'`, i))
 	}
 }
 

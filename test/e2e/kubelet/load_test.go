@@ -5,8 +5,10 @@ package kubelet
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,10 +22,13 @@ const partitions = 6
 
 // load is an idempotent producer and a consumer in a group. Each record's value is its position in
 // its partition, so a lost, repeated or moved record has a value that differs from its offset.
+// Apart from that choice of partitions, the clients have their defaults.
 type load struct {
 	s       *site
+	t       *testing.T // of the whole test, because the clients outlast its steps
+	java    *javaProducer
 	options []kgo.Opt
-	stop    func() // ends both clients once the consumer has committed every record
+	stop    func() // ends the clients once the consumer has committed every record
 
 	mu              sync.Mutex
 	acked, consumed [partitions]int64
@@ -34,11 +39,12 @@ func (s *site) startLoad() *load {
 	field := func(key string) string {
 		return s.Run(`kubectl -n kafka get secret shop -o json | jq -r '.data["` + key + `"]' | base64 -d`)
 	}
-	l := &load{s: s, options: []kgo.Opt{
+	s.Await(asShop("topic create orders --if-not-exists --partitions " + strconv.Itoa(partitions)))
+	l := &load{s: s, t: s.t, java: s.startJavaProducer(), options: []kgo.Opt{
 		kgo.SeedBrokers(field("bootstrap.servers")),
 		kgo.SASL(scram.Auth{User: "shop", Pass: field("password")}.AsSha512Mechanism()),
 	}}
-	producer := l.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
+	producer := l.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	consumer := l.client(kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("billing"))
 	producing, stopProducing := context.WithCancel(s.t.Context())
 	consuming, stopConsuming := context.WithCancel(s.t.Context())
@@ -57,6 +63,7 @@ func (s *site) startLoad() *load {
 		consumers.Wait()
 	})
 	l.stop = func() {
+		l.java.stop()
 		stopProducing()
 		producers.Wait()
 		l.awaitConsumed(l.acked)
@@ -71,9 +78,9 @@ func (s *site) startLoad() *load {
 }
 
 func (l *load) client(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, l.options...)...)
+	client, err := kgo.NewClient(slices.Concat(l.options, options)...)
 	harness.Must(l.s.t, err)
-	l.s.t.Cleanup(client.Close)
+	l.t.Cleanup(client.Close)
 	return client
 }
 
@@ -81,8 +88,8 @@ func (l *load) produce(ctx context.Context, producer *kgo.Client, partition int3
 	for position := int64(0); ctx.Err() == nil; position++ {
 		record := &kgo.Record{Topic: "orders", Partition: partition, Value: strconv.AppendInt(nil, position, 10)}
 		start := time.Now()
-		if err := producer.ProduceSync(l.s.t.Context(), record).FirstErr(); err != nil {
-			l.s.t.Errorf("partition %d, record %d: %v", partition, position, err)
+		if err := producer.ProduceSync(l.t.Context(), record).FirstErr(); err != nil {
+			l.t.Errorf("partition %d, record %d: %v", partition, position, err)
 			return
 		}
 		l.mu.Lock()
@@ -103,13 +110,15 @@ func (l *load) consume(record *kgo.Record) {
 
 func (l *load) check(record *kgo.Record, next int64) {
 	if record.Offset > next || string(record.Value) != strconv.FormatInt(record.Offset, 10) {
-		l.s.t.Errorf("partition %d: got record %s at offset %d, want no gap after %d", record.Partition, record.Value, record.Offset, next-1)
+		l.t.Errorf("partition %d: got record %s at offset %d, want no gap after %d", record.Partition, record.Value, record.Offset, next-1)
 	}
 }
 
-// awaitProgress waits until each partition has delivered ten more records.
-func (l *load) awaitProgress(after string) {
+// awaitProgress waits until each partition has delivered ten more records. It returns the longest wait
+// for an acknowledgement since the previous call.
+func (l *load) awaitProgress(after string) time.Duration {
 	l.s.t.Helper()
+	java := l.java.awaitProgress()
 	l.mu.Lock()
 	want := l.acked
 	l.mu.Unlock()
@@ -119,8 +128,11 @@ func (l *load) awaitProgress(after string) {
 	l.awaitConsumed(want)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.s.t.Logf("records flow after %s; the slowest acknowledgement took %v", after, l.longestWait.Round(time.Millisecond))
+	l.s.t.Logf("records flow after %s; the slowest acknowledgement took %v for franz-go and %v for Java",
+		after, l.longestWait.Round(time.Millisecond), java)
+	longest := max(l.longestWait, java)
 	l.longestWait = 0
+	return longest
 }
 
 func (l *load) awaitConsumed(want [partitions]int64) {
@@ -137,14 +149,14 @@ func (l *load) awaitConsumed(want [partitions]int64) {
 	})
 }
 
-// expectStored reads all records and the group's offsets with a new client, and writes to another topic.
+// expectStored reads all records and the group's offsets with a new outside client, and writes to another topic.
 func (l *load) expectStored(after string) {
 	t := l.s.t
 	t.Helper()
 	l.s.Await("echo record | " + asShop("topic produce probe") + " || { " + asShop("topic create probe") + "; false; }")
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Timeout)
 	defer cancel()
-	reader := l.client(kgo.ConsumeTopics("orders"))
+	reader := l.client(append(l.s.outside.options(), kgo.ConsumeTopics("orders"))...)
 	defer reader.Close()
 	var read [partitions]int64
 	for read != l.acked && ctx.Err() == nil {
@@ -155,6 +167,13 @@ func (l *load) expectStored(after string) {
 	}
 	if read != l.acked {
 		t.Fatalf("after %s: got %v records, want %v", after, read, l.acked)
+	}
+	ends, err := kadm.NewClient(reader).ListEndOffsets(ctx, javaTopic)
+	harness.Must(t, err)
+	for partition, want := range l.java.acked {
+		if got, _ := ends.Lookup(javaTopic, int32(partition)); got.Offset != want {
+			t.Errorf("after %s: partition %d of the Java producer ends at %d, want %d", after, partition, got.Offset, want)
+		}
 	}
 	offsets, err := kadm.NewClient(reader).FetchOffsets(ctx, "billing")
 	harness.Must(t, err)

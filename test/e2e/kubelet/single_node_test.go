@@ -14,23 +14,30 @@ func TestSingleNode(t *testing.T) {
 	if s == nil {
 		return
 	}
-	s.write("values.yaml", commonValues+"persistence: {storageClass: fast}\n")
+	s.writeValues("persistence: {storageClass: missing}")
 	s.Run("helm install" + helmArgs + "--values values.yaml")
+	s.Await("kubectl -n kafka get pod/kaasd-0 pvc/data-kaasd-0")
+	s.writeValues("persistence: {storageClass: fast}")
+	s.follow(chartGuide, storageClassBlock)
 	s.awaitBrokers()
 	s.addUser()
 	s.saveClientFile()
 	s.Run(asShop("topic create orders") + "; echo first | " + asShop("topic produce orders"))
 
-	s.backUp()
-	s.Run("helm uninstall kaasd -n kafka; kubectl delete namespace kafka")
-	s.createNamespace()
-	s.restore()
-	s.expectOrders("first")
+	s.step("backup and restore", func() {
+		s.backUp()
+		s.Run("helm uninstall kaasd -n kafka; kubectl delete namespace kafka")
+		s.createNamespace()
+		s.restore()
+		s.expectOrders("first")
+	})
 	s.Run("echo second | " + asShop("topic produce orders"))
 
-	s.importIntoCluster()
-	s.Await("echo third | " + asShop("topic produce orders"))
-	s.expectOrders("first", "second", "third")
+	s.step("import", func() {
+		s.importIntoCluster()
+		s.Await("echo third | " + asShop("topic produce orders"))
+		s.expectOrders("first", "second", "third")
+	})
 }
 
 func (s *site) expectOrders(want ...string) {
@@ -102,9 +109,18 @@ func (s *site) importIntoCluster() {
 		new client $signed -addext extendedKeyUsage=clientAuth
 		kubectl -n kafka create secret generic etcd-ca --from-file ca.crt
 		for name in member client; do kubectl -n kafka create secret tls etcd-$name --cert $name.crt --key $name.key; done`)
-	named := strings.TrimPrefix(s.block(chartGuide, "memberSecret:"), "cluster:\n")
-	s.write("values.yaml", commonValues+strings.Replace(s.clusterValues(), "  etcd: {bundled: true}\n", named, 1))
-	s.expect(s.follow(chartGuide, "cluster.job.command=import"), "job kaasd-import succeeded")
+	s.writeValues(s.clusterValues(), s.block(chartGuide, "memberSecret:"))
+	const service = "kubectl -n kafka get service kaasd -o 'jsonpath={.metadata.uid}'"
+	before := s.Run(service)
+
+	// The first attempt fails, and the block is repeated.
+	recipe := s.block(chartGuide, "cluster.job.command=import")
+	s.Run("kubectl -n kafka get secret s3 -o yaml >s3.yaml; kubectl -n kafka patch secret s3 -p '{\"data\": {\"credentials\": \"\"}}'")
+	s.expectFailure(recipe, "job kaasd-import failed")
+	s.Run("kubectl replace --force -f s3.yaml")
+	s.expect(s.Run(pasted+recipe), "job kaasd-import succeeded")
+	s.follow(chartGuide, startBlock)
 	s.awaitBrokers()
+	s.expect(s.Run(service), before)
 	s.expectFailure("kubectl -n kafka get secret kaasd-etcd-member", "not found")
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"kaasd/test/harness"
 	"kaasd/test/harness/kubelet"
 	"kaasd/test/harness/sandbox"
@@ -22,6 +24,10 @@ import (
 const (
 	chartGuide  = "docs/kubernetes.md"
 	backupGuide = "docs/backup.md"
+
+	// Texts that select blocks of chartGuide.
+	storageClassBlock = "--cascade=orphan"
+	startBlock        = "cluster.stopped=false,cluster.job.command="
 
 	registry = "registry.example/private"
 	helmArgs = " kaasd deploy/helm/kaasd -n kafka "
@@ -47,6 +53,8 @@ type site struct {
 	root   string // the repository
 	store  *harness.MinIO
 	bucket string // the store's URL for pods
+
+	outside outsideListener // set by useCluster
 }
 
 // enter returns nil unless the caller is the copy of the test in the sandbox.
@@ -71,10 +79,24 @@ func enter(t *testing.T) *site {
 	s.Publish(registry+"/kaasd-backup:latest", kubelet.Image{Programs: []string{"sh", "rm", "mkdir", "flock", "restic", "kaasd"}})
 
 	t.Setenv("REGISTRY", registry)
+	t.Setenv("KAASD_CACHE", harness.Cache()) // the default depends on the working directory
 	t.Chdir(t.TempDir())
 	s.Run("mkdir deploy && cp -RL " + s.root + "/deploy/helm deploy && kubectl taint node " + kubelet.Name + " kafka:NoSchedule")
 	s.createNamespace()
 	return s
+}
+
+// step runs a subtest, and ends the test if that fails. Each step leaves a working release, so -run may select any.
+func (s *site) step(name string, run func()) {
+	parent, node := s.t, s.Node
+	passed := parent.Run(name, func(t *testing.T) {
+		s.t, s.Node = t, node.For(t)
+		run()
+	})
+	s.t, s.Node = parent, node
+	if !passed {
+		parent.FailNow()
+	}
 }
 
 // forward makes a loopback server reachable for pods, and returns its address for them.
@@ -127,17 +149,50 @@ func (s *site) block(page, text string) string {
 	return found[0]
 }
 
-// follow runs the commands of a guide. The images are stand-ins, so docker does nothing.
+// pasted starts a script that runs as in a reader's terminal, which goes on after an error.
+// The images are stand-ins, so docker does nothing.
+const pasted = "set +e; docker() { :; }\n"
+
+// follow runs the commands of a guide.
 func (s *site) follow(page, text string) string {
 	s.t.Helper()
 	s.t.Logf("%s: %s", page, text)
-	return s.Run("docker() { :; }\n" + s.block(page, text))
+	return s.Run(pasted + s.block(page, text))
 }
 
 // clusterValues returns the guide's values, with the test's bucket.
 func (s *site) clusterValues() string {
 	return strings.NewReplacer("https://s3.eu-west-1.amazonaws.com", s.bucket, "kaasd-records", s.store.Bucket).
 		Replace(s.block(chartGuide, "etcd: {bundled: true}"))
+}
+
+// writeValues writes values.yaml from commonValues and further documents. A later value replaces an earlier one.
+func (s *site) writeValues(documents ...string) {
+	merged := map[string]any{}
+	for _, document := range append([]string{commonValues}, documents...) {
+		var values map[string]any
+		harness.Must(s.t, yaml.Unmarshal([]byte(document), &values))
+		merge(merged, values)
+	}
+	text, err := yaml.Marshal(merged)
+	harness.Must(s.t, err)
+	s.write("values.yaml", string(text))
+}
+
+// merge copies values into a tree of maps. As in Helm, null removes a key.
+func merge(into, from map[string]any) {
+	for key, value := range from {
+		old, wasMap := into[key].(map[string]any)
+		inner, isMap := value.(map[string]any)
+		switch {
+		case value == nil:
+			delete(into, key)
+		case wasMap && isMap:
+			merge(old, inner)
+		default:
+			into[key] = value
+		}
+	}
 }
 
 func (s *site) awaitBrokers() {
@@ -194,7 +249,7 @@ func (s *site) expect(output, part string) {
 // expectFailure runs a script that must fail, and print each part.
 func (s *site) expectFailure(script string, parts ...string) {
 	s.t.Helper()
-	output, err := s.Try("docker() { :; }\n" + script)
+	output, err := s.Try(pasted + script)
 	if err == nil {
 		s.t.Fatalf("%s: got success, want a failure:\n%s", script, output)
 	}

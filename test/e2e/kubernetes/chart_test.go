@@ -35,6 +35,9 @@ func TestKubernetes(t *testing.T) {
 	t.Run("NetworkPolicy", c.testNetworkPolicy)
 	t.Run("cluster values", c.testClusterValues)
 	t.Run("bundled etcd", c.testBundledEtcd)
+	t.Run("restart of etcd", c.testEtcdRestart)
+	t.Run("fixed addresses", c.testFixedAddresses)
+	t.Run("existing releases", c.testExistingReleases)
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
 	t.Run("client files", c.testClientFiles)
@@ -211,6 +214,7 @@ func (c *cluster) testValues(t *testing.T) {
 		"replicas=3":                         "replicas",
 		"config.quota.model=user":            "/config/quota",
 		"config.listeners=x":                 "remove listeners from config",
+		"cluster.stopped=true":               "require cluster.enabled",
 		"listeners.client.port=9404":         "reserved",
 		"listeners.client.protocol=SASL_SSL": "require tls.existingSecret",
 		"tls.existingSecret=tls":             "no listener uses it",

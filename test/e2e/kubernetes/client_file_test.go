@@ -64,8 +64,8 @@ func (r *release) renewClientFiles(t *testing.T, ca []byte) {
 	_, script, _ = strings.Cut(script, "```sh\n")
 	script, _, _ = strings.Cut(script, "```")
 	script = strings.NewReplacer(
-		"kaasd-tls", "tls", ".kafka.svc", ".files.svc", "kubectl", "kubectl -n files", "kaasd ", `"$0" `).Replace(script)
-	cmd := exec.Command("bash", "-eo", "pipefail", "-c", script, r.binaries["kaasd"])
+		"kaasd-tls", "tls", ".kafka.svc", ".files.svc", "-n kafka", "-n files", "kaasd ", `"$0" `).Replace(script)
+	cmd := exec.Command("sh", "-c", script, r.binaries["kaasd"])
 	cmd.Dir = t.TempDir()
 	path := harness.Cache("kubernetes", "bin") + ":" + os.Getenv("PATH")
 	cmd.Env = []string{"PATH=" + path, "HOME=" + cmd.Dir, "KUBECONFIG=" + r.kubeconfig(t, r.token)}

@@ -17,7 +17,7 @@ import (
 // testBundledEtcd checks what needs no running member. test/e2e/kubelet runs the members.
 func (c *cluster) testBundledEtcd(t *testing.T) {
 	values := valuesFile(t, guideBlock(t, "Cluster mode"))
-	r := c.install(t, "bundled", "--values", values, "--no-hooks", "--set", "cluster.replicas=0,cluster.job.command=recover")
+	r := c.install(t, "bundled", "--values", values, "--no-hooks", "--set", "cluster.stopped=true,cluster.job.command=recover")
 	r.admit("apps/v1", "statefulsets/kaasd-etcd")
 	r.admit("batch/v1", "jobs/kaasd-recover")
 	must(t, c.get(r.path("policy/v1", "poddisruptionbudgets/kaasd-etcd"), nil))
@@ -58,6 +58,8 @@ func (c *cluster) testBundledEtcd(t *testing.T) {
 	}
 	r.delete("v1", "secrets/kaasd-etcd-client")
 	fails("only one of the Secrets", upgrade...)
+	harness.Run(t, c.helm(t, append(upgrade, "--set", "cluster.stopped=true")...)) // a renewal's first step
+	fails("only one of the Secrets", append(upgrade, "--set", "cluster.stopped=true,cluster.job.command=recover")...)
 	must(t, c.request(http.MethodPost, r.path("v1", "configmaps"), "metadata: {name: old-kaasd-etcd-formed}", nil))
 	fails("but no volumes", "install", "old", chart, "--namespace", r.namespace, "--values", values, "--no-hooks")
 	long := strings.Repeat("a", 42)
@@ -67,7 +69,7 @@ func (c *cluster) testBundledEtcd(t *testing.T) {
 		"cluster.enabled=false":                                 "require cluster.enabled",
 		"cluster.etcd.clientSecret=client":                      "all or none",
 		"cluster.etcd.user=kaasd,cluster.etcd.passwordSecret=a": "uses certificates",
-		"cluster.job.command=recover":                           "requires cluster.replicas=0",
+		"cluster.job.command=recover":                           "requires cluster.stopped=true",
 		"cluster.job.command=import,cluster.replicas=0":         "requires cluster.job.claim",
 		"fullnameOverride=" + strings.Repeat("a", 48):           "47 characters",
 	} {

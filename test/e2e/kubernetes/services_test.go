@@ -6,6 +6,10 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/test/harness"
 )
 
 const servicesValues = `
@@ -62,5 +66,49 @@ func (c *cluster) testServices(t *testing.T) {
 		if out, err := c.helm(t, "template", chart, "--values", values, "--set", value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("--set %s: got %v, want an error with %q:\n%s", value, err, want, out)
 		}
+	}
+}
+
+// testFixedAddresses switches a release to a Service for each broker, and then stops the brokers.
+func (c *cluster) testFixedAddresses(t *testing.T) {
+	values := valuesFile(t, strings.Replace(servicesValues, ":3001", ":3002", 1)) // testServices holds those node ports
+	r := c.install(t, "fixed", "--values", values)
+	helm := func(args ...string) string {
+		return harness.Run(t, c.helm(t, append(args, "--namespace", r.namespace)...))
+	}
+	const advice = "upgrade with cluster.fixedAddresses=true"
+	if notes := helm("get", "notes", "kaasd"); !strings.Contains(notes, advice) {
+		t.Errorf("the notes lack %q:\n%s", advice, notes)
+	}
+	if notes := helm("upgrade", "kaasd", chart, "--reuse-values", "--set", "cluster.fixedAddresses=true"); strings.Contains(notes, advice) {
+		t.Errorf("the notes still advise the switch:\n%s", notes)
+	}
+	for _, index := range []string{"0", "1"} {
+		var service struct {
+			Spec struct {
+				ClusterIP                string
+				PublishNotReadyAddresses bool
+				Selector                 map[string]string
+				Ports                    []struct{ Port, TargetPort int }
+			}
+		}
+		must(t, c.get(r.path("v1", "services/kaasd-"+index), &service))
+		spec := service.Spec
+		onlyClientPort := len(spec.Ports) == 1 && spec.Ports[0].Port == 9092 && spec.Ports[0].TargetPort == 9092
+		onlyThisPod := spec.Selector["statefulset.kubernetes.io/pod-name"] == "kaasd-"+index
+		if spec.ClusterIP == "None" || !spec.PublishNotReadyAddresses || !onlyClientPort || !onlyThisPod {
+			t.Errorf("kaasd-%s: got %+v, want an address for that pod's port 9092, even if it is not ready", index, spec)
+		}
+	}
+	must(t, c.get(r.path("v1", "services/kaasd"), nil))
+	running := helm("get", "manifest", "kaasd")
+	if want := "=CLIENT://kaasd-$(POD_INDEX).fixed.svc:9092,LB://k$(POD_INDEX).example:443,"; !strings.Contains(running, want) {
+		t.Errorf("the brokers do not advertise %s", want)
+	}
+
+	helm("upgrade", "kaasd", chart, "--reuse-values", "--set", "cluster.stopped=true")
+	want := strings.Replace(running, "replicas: 2", "replicas: 0", 1)
+	if diff := cmp.Diff(want, helm("get", "manifest", "kaasd")); diff != "" {
+		t.Errorf("stopped brokers (-want +got):\n%s", diff)
 	}
 }

@@ -71,6 +71,9 @@ func Start(t *testing.T) *Node {
 	return n
 }
 
+// For returns the same node for a subtest, which then gets the failures of its scripts.
+func (n *Node) For(t *testing.T) *Node { return &Node{t: t, dir: n.dir, registry: n.registry} }
+
 // logFailure shows the pods, the latest warnings and the end of each container's log if the test has failed.
 func (n *Node) logFailure() {
 	if !n.t.Failed() {
@@ -167,7 +170,7 @@ syncFrequency: 10s
 		"--root-dir", n.dir+"/kubelet", "--cert-dir", n.dir+"/kubelet/pki", "--hostname-override", Name, "--node-ip", Address)
 }
 
-// startServices starts kube-proxy, without its kernel settings, and CoreDNS, which caches as under kubeadm.
+// startServices starts kube-proxy, without its kernel settings, and CoreDNS, which caches each answer for 30 s.
 func (n *Node) startServices() {
 	n.startDaemon("kube-proxy", "--kubeconfig", n.dir+"/kubeconfig", "--hostname-override", Name, "--oom-score-adj=0",
 		"--iptables-localhost-nodeports=false", "--conntrack-max-per-core=0",
@@ -178,6 +181,7 @@ func (n *Node) startServices() {
 		kubeconfig %s/kubeconfig test
 		ttl 30
 	}
+	cache 30
 	template ANY ANY svc {
 		rcode NXDOMAIN
 	}
@@ -189,7 +193,7 @@ func (n *Node) startServices() {
 // createVolumes stands in for a provisioner. A volume is used only once.
 func (n *Node) createVolumes() {
 	var manifests strings.Builder
-	for class, count := range map[string]int{"standard": 16, "fast": 4} {
+	for class, count := range map[string]int{"standard": 24, "fast": 4} {
 		fmt.Fprintf(&manifests, `---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

@@ -40,7 +40,7 @@ policy:
 {{- range $name, $listener := .Values.listeners -}}
   {{- $service := printf "%s:%v" (include "kaasd.serviceHost" (list $ $name)) .port -}}
   {{- if include "kaasd.clustered" $ -}}
-    {{- $service = printf "%s-$(POD_INDEX).%[1]s-headless.%s.svc:%v" (include "kaasd.name" $) $.Release.Namespace .port -}}
+    {{- $service = printf "%s:%v" (include "kaasd.brokerHost" $) .port -}}
   {{- end -}}
   {{- $bound = printf "%s://:%v" (upper $name) .port | append $bound -}}
   {{- $advertised = printf "%s://%s" (upper $name) (.advertised | default $service) | append $advertised -}}
@@ -87,8 +87,8 @@ http.config.file: /etc/kaasd/http/web.yml
 {{- include "kaasd.validateServices" . -}}
 {{- if include "kaasd.clustered" . -}}
   {{- include "kaasd.validateCluster" . -}}
-{{- else if or (include "kaasd.bundledEtcd" .) (($values.cluster).job).command -}}
-  {{- fail "cluster.etcd.bundled and cluster.job require cluster.enabled=true" -}}
+{{- else if or (include "kaasd.bundledEtcd" .) (($values.cluster).job).command ($values.cluster).stopped -}}
+  {{- fail "cluster.etcd.bundled, cluster.job and cluster.stopped require cluster.enabled=true" -}}
 {{- else if or (($values.cluster).etcd).endpoints (($values.cluster).s3).bucket (hasKey $values.config "cluster.etcd.endpoints") -}}
   {{- fail "etcd endpoints and a bucket require cluster.enabled=true" -}}
 {{- end -}}

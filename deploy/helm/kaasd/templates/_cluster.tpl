@@ -3,6 +3,11 @@
 {{- if (.Values.cluster).enabled }}true{{ end -}}
 {{- end }}
 
+{{/* Not empty if the values of a cluster let no broker run. */}}
+{{- define "kaasd.stopped" -}}
+{{- if or .Values.cluster.stopped (eq (int .Values.cluster.replicas) 0) }}true{{ end -}}
+{{- end }}
+
 {{/* Secret names by volume name. */}}
 {{- define "kaasd.clusterSecrets" -}}
 {{- $etcd := include "kaasd.etcd" . | fromYaml -}}
@@ -71,8 +76,8 @@ serviceAccountName: {{ quote . }}
 {{- end -}}
 {{- include "kaasd.validateEtcd" . -}}
 {{- with .Values.cluster.job -}}
-  {{- if and .command (ne (int $.Values.cluster.replicas) 0) -}}
-    {{- fail "cluster.job.command requires cluster.replicas=0 (empty it to start the brokers)" -}}
+  {{- if and .command (not (include "kaasd.stopped" $)) -}}
+    {{- fail "cluster.job.command requires cluster.stopped=true (empty it to start the brokers)" -}}
   {{- else if and (eq (toString .command) "import") (not .claim) -}}
     {{- fail "cluster.job.command=import requires cluster.job.claim, the single node's PersistentVolumeClaim" -}}
   {{- end -}}

@@ -54,6 +54,23 @@ spec:
 {{ include "kaasd.name" $root }}{{ if (get $root.Values.listeners $name).service }}-{{ $name }}{{ end }}.{{ $root.Release.Namespace }}.svc
 {{- end }}
 
+{{/* The host name that a cluster's broker advertises by default: that of its own Service, or of its pod. */}}
+{{- define "kaasd.brokerHost" -}}
+{{- $name := include "kaasd.name" . -}}
+{{ $name }}-$(POD_INDEX){{ if not .Values.cluster.fixedAddresses }}.{{ $name }}-headless{{ end }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The ports, by name, of a cluster's listeners that advertise kaasd.brokerHost. */}}
+{{- define "kaasd.brokerPorts" -}}
+{{- if include "kaasd.clustered" . -}}
+{{- range $name, $listener := .Values.listeners }}
+{{- if not .advertised }}
+{{ quote $name }}: {{ .port }}
+{{- end }}
+{{- end }}
+{{- end -}}
+{{- end }}
+
 {{/* Rejects Services through which clients could not reach the brokers. */}}
 {{- define "kaasd.validateServices" -}}
 {{- $clustered := include "kaasd.clustered" . }}{{ $shared := false }}{{ $routed := false -}}

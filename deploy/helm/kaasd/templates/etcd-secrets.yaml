@@ -7,7 +7,9 @@ second apply, which would otherwise lock the running pods out. */}}
 {{- range list "member" "client" }}
   {{- with lookup "v1" "Secret" $.Release.Namespace (print $name "-" .) }}{{ $_ := set $data .metadata.name .data }}{{ end }}
 {{- end }}
-{{- if eq (len $data) 1 }}
+{{- /* A renewal stops the brokers first, and must get past that step to delete the remaining Secret. */}}
+{{- $onlyStops := and .Values.cluster.stopped (not (.Values.cluster.job).command) }}
+{{- if and (eq (len $data) 1) (not $onlyStops) }}
   {{- printf "only one of the Secrets %s-member and %[1]s-client exists (restore the other, or renew both as docs/kubernetes.md says)" $name | fail }}
 {{- else if not $data }}
   {{- $days := 3653 }}
@@ -18,6 +20,7 @@ second apply, which would otherwise lock the running pods out. */}}
   {{- end }}
 {{- end }}
 {{- range list "member" "client" }}
+{{- if hasKey $data (print $name "-" .) }}
 ---
 apiVersion: v1
 kind: Secret
@@ -27,5 +30,6 @@ type: kubernetes.io/tls
 immutable: true
 data:
   {{- get $data (print $name "-" .) | toYaml | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

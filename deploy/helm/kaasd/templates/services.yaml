@@ -34,6 +34,26 @@ spec:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- $ports := include "kaasd.brokerPorts" . | fromYaml }}
+{{- if and $ports (.Values.cluster).fixedAddresses }}
+{{- range until (int .Values.cluster.replicas) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "kaasd.metadata" (list $ (print "-" .)) | nindent 2 }}
+spec:
+  # A broker leads partitions before it is ready, and while it stops.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "kaasd.selector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ include "kaasd.name" $ }}-{{ . }}
+  ports:
+    {{- range $name, $port := $ports }}
+    - {name: {{ quote $name }}, port: {{ $port }}}
+    {{- end }}
+{{- end }}
+{{- end }}
 ---
 # Only this Service has the HTTP port, so that a load balancer does not expose it.
 apiVersion: v1

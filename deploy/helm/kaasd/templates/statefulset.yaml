@@ -7,7 +7,7 @@ kind: StatefulSet
 metadata:
   {{- include "kaasd.metadata" (list . "") | nindent 2 }}
 spec:
-  replicas: {{ if $clustered }}{{ .Values.cluster.replicas }}{{ else }}1{{ end }}
+  replicas: {{ if not $clustered }}1{{ else if .Values.cluster.stopped }}0{{ else }}{{ .Values.cluster.replicas }}{{ end }}
   serviceName: {{ include "kaasd.name" . }}-headless
   # With OrderedReady, an upgrade cannot replace a pod that fails to start.
   podManagementPolicy: Parallel
