@@ -78,11 +78,11 @@ func TestOffsetCommitDoesNotPassOtherState(t *testing.T) {
 func TestTightLoopsLeaveOtherGroupsTheirCopies(t *testing.T) {
 	const rate = 32 << 10 // of one broker
 	for name, tc := range map[string]struct {
-		busy         []string
+		busy         int // groups of the tenant a
 		quiet, value string
 	}{
-		"a group over the rate, of the same tenant": {[]string{"a1"}, "a-quiet", strings.Repeat("v", 4000)},
-		"many groups of another tenant":             {strings.Fields("a1 a2 a3 a4 a5 a6 a7 a8 a9 a10 a11 a12"), "b-quiet", "v"},
+		"a group over the rate, of the same tenant": {1, "a-quiet", strings.Repeat("v", 4000)},
+		"many groups of another tenant":             {40, "b-quiet", "v"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(c *cluster) {
@@ -92,11 +92,11 @@ func TestTightLoopsLeaveOtherGroupsTheirCopies(t *testing.T) {
 				shard, topic := n.ownShard(0), n.own(0)
 				var stop atomic.Bool
 				var loops sync.WaitGroup
-				for i, group := range tc.busy {
+				for i := range tc.busy {
 					l := n.ownShard(int32(1 + i))
 					loops.Go(func() {
 						for !stop.Load() {
-							c.timeOffsets(l, group, tc.value)
+							c.timeOffsets(l, fmt.Sprint("a", i), tc.value)
 						}
 					})
 				}
