@@ -64,7 +64,8 @@
 //  5. A marked record is charged to its group and to the group's tenant, not to the log.
 //
 // An earlier offset can lie before the start of its log, where auto.offset.reset could skip
-// records. By 4, a recovery finds every group that this can affect with OffsetsBeforeStart.
+// records. By 4, a recovery finds those groups with OffsetsBeforeStart. It cannot help if the
+// start passes the earlier offset only afterwards, before the group has returned.
 //
 // # Offsets
 //

@@ -38,6 +38,9 @@ func (s *shard) saveMembers(now time.Time, g *group) error {
 	}
 	if record != nil && err == nil {
 		g.storedInUse = g.members.InUse()
+		if c, isClassic := record.(*membersChanged); isClassic {
+			g.storedInUse = len(c.Snapshot.Members) > 0 // during a rebalance, none is stored
+		}
 	}
 	g.unsaved = err != nil
 	return err

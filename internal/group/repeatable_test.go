@@ -160,3 +160,14 @@ func TestCommitOfAnUnsavedMemberIsNotMarked(t *testing.T) {
 		t.Errorf("got %d marked records, want none", got)
 	}
 }
+
+func TestCommitAfterASnapshotOfARebalanceIsNotMarked(t *testing.T) {
+	b := newMarkedBed(t, true)
+	b.Join(time.Now(), "g", classicJoin(""))
+	b.commit(offset(1, 0, 6))
+	b.must(b.shard.Load().snapshot(t.Context()))
+	b.commit(offset(1, 0, 7))
+	if got := len(b.marked.marks); got != 1 {
+		t.Errorf("got %d marked records, want only the one before the snapshot", got)
+	}
+}
