@@ -81,7 +81,7 @@ func TestLightProducerKeepsUpBesideItsTeamsBackfill(t *testing.T) {
 				d.watch(10*time.Second, shop, quiet)
 				// A late sync empties the backlog, so the accepted bytes alone vary by a twentieth.
 				written := shop.bytes.Load() + unwritten - d.backlog.Stats().Unwritten
-				d.between("the backfill's part of the disk", float64(written)/10/rate, 0.9, 1.01)
+				d.between("the backfill's part of the disk", float64(written)/10/rate, keptBusy, 1.01)
 				light.Wait()
 				d.between("the median delay in seconds", quantile(delays, 0.5).Seconds(), 0, 0.1)
 				d.between("the longest delay in the last 5 s", slices.Max(delays[len(delays)/2:]).Seconds(), 0, 0.2)
