@@ -14,8 +14,8 @@
 // open connections as measured by the first attack, silence. kaasd runs with a small
 // memory.limit; with a large one, RSS mostly reflects uncollected garbage.
 //
-// flood prints a table of results. It exits with status 1 if the steady client's p99
-// latency exceeds three times the baseline or memory use exceeds 200 MiB.
+// flood prints a table of results. It exits with status 1 if the steady client gets an
+// error, if its p99 latency exceeds 250 ms, or if memory use exceeds 200 MiB.
 //
 // The cost subcommand measures the broker's CPU time per SCRAM login:
 //

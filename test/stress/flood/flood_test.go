@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bufio"
 	"io"
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -79,16 +81,16 @@ func TestReportChecksLimits(t *testing.T) {
 	at := func(wait time.Duration, rssGrowth, held int64) measurement {
 		return measurement{counts: counts{Held: held}, latencies: latencies{All: []time.Duration{wait}}, rssGrowth: rssGrowth}
 	}
-	r := report{options: options{maxRatio: 3, memory: 200 << 20}}
+	r := report{options: options{maxLatency: 100 * ms, memory: 200 << 20}}
 	r.add(outcome{attack: attack{name: "silence"}, sink: at(ms, 0, 10_000), broker: at(2*ms, 80_000_000, 10_000)})
 	if r.perConnection != 8000 || len(r.errs) != 0 {
 		t.Errorf("got %d bytes per connection and errors %v, want 8000 and none", r.perConnection, r.errs)
 	}
-	r.add(outcome{attack: attack{name: "held"}, sink: at(ms, 0, 10_000), broker: at(3*ms, 250<<20, 10_000)})
+	r.add(outcome{attack: attack{name: "held"}, sink: at(ms, 0, 10_000), broker: at(100*ms, 250<<20, 10_000)})
 	if len(r.errs) != 0 {
 		t.Errorf("within the limits: got errors %v", r.errs)
 	}
-	r.add(outcome{attack: attack{name: "slow"}, sink: at(ms, 0, 0), broker: at(4*ms, 0, 0)})
+	r.add(outcome{attack: attack{name: "slow"}, sink: at(100*ms, 0, 0), broker: at(101*ms, 0, 0)})
 	r.add(outcome{attack: attack{name: "large"}, sink: at(ms, 0, 0), broker: at(ms, 201<<20, 0)})
 	if len(r.errs) != 2 || r.err() == nil {
 		t.Errorf("got %v, want two errors", r.errs)
@@ -96,6 +98,31 @@ func TestReportChecksLimits(t *testing.T) {
 }
 
 const ms = time.Millisecond
+
+func TestStallUntilTheEndCountsForEachOverdueRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		signals := make(chan bool, 1)
+		signals <- true
+		go func() {
+			for i := 0; ; i++ {
+				if _, err := readFrame(theirs); err != nil {
+					return
+				}
+				if i == 400 {
+					time.Sleep(4 * time.Second)
+					close(signals)
+				}
+				_, _ = theirs.Write(frameOf(make([]byte, 4))) // the client reports a failure
+			}
+		}()
+		w, err := session{nc: ours, reader: bufio.NewReader(ours)}.produceAll(frameOf(make([]byte, 8)), signals)
+		if got := w.percentile(99); err != nil || got < 3*time.Second {
+			t.Errorf("got a p99 of %v and error %v, want almost 4 s", got, err)
+		}
+	})
+}
 
 func TestAttacksAreWellFormed(t *testing.T) {
 	hello := must(clientHello())

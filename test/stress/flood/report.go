@@ -13,19 +13,12 @@ import (
 type outcome struct {
 	attack
 	sink, broker measurement
-	median       bool // median of three runs
 }
 
-// ratio returns the broker's p99 latency relative to the sink's.
+// ratio returns the broker's p99 latency relative to the sink's. It is only printed: both values
+// come from a few samples, so it varies severalfold between runs of a healthy broker.
 func (o outcome) ratio() float64 {
 	return float64(o.broker.latencies.percentile(99)) / float64(o.sink.latencies.percentile(99))
-}
-
-func (o outcome) ratioSuffix() string {
-	if o.median {
-		return " (median of 3 runs)"
-	}
-	return ""
 }
 
 // report prints outcomes and checks them against the limits.
@@ -42,11 +35,11 @@ func (r *report) add(o outcome) {
 	}
 	ours, theirs := o.broker.latencies.percentile(99), o.sink.latencies.percentile(99)
 	netGrowth := o.broker.rssGrowth - o.broker.Held*r.perConnection
-	fmt.Printf("| %s | %s | %d, %d closed | %d | %s | %s | %.1f%s | %d | %d | %s; rejected: %s |\n", o.name, o.description, o.broker.Dialed, o.broker.Closed,
-		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(), o.ratioSuffix(),
+	fmt.Printf("| %s | %s | %d, %d closed | %d | %s | %s | %.1f | %d | %d | %s; rejected: %s |\n", o.name, o.description, o.broker.Dialed, o.broker.Closed,
+		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(),
 		o.broker.rssGrowth>>20, netGrowth>>20, o.defense, formatRejections(o.broker.rejections))
-	if o.ratio() > r.maxRatio {
-		r.errs = append(r.errs, fmt.Errorf("%s: p99 latency is %v with kaasd and %v with the sink", o.name, ours, theirs))
+	if ours > r.maxLatency {
+		r.errs = append(r.errs, fmt.Errorf("%s: p99 latency is %v, which exceeds %v (with the sink, it is %v)", o.name, ours, r.maxLatency, theirs))
 	}
 	if netGrowth > r.memory {
 		r.errs = append(r.errs, fmt.Errorf("%s: RSS grew by %d MiB, excluding connections", o.name, netGrowth>>20))

@@ -24,6 +24,10 @@ const (
 	recordBytes    = 8 << 10
 	topic          = "steady"
 	requestTimeout = 60 * time.Second
+
+	// Without a login, each client ID is a tenant. The broker protects only other tenants from a flood.
+	steadyID = "steady"
+	floodID  = "flood"
 )
 
 // latencies is the output of the steady client. Each sample is measured from the
@@ -105,7 +109,8 @@ func steady(args []string, in io.Reader, out io.Writer) error {
 			return err
 		}
 	}
-	frame, err := produce(topic, record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, recordBytes)).Batch())
+	batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, recordBytes)).Batch()
+	frame, err := encodeAs(steadyID, kafka.KeyProduce, produceVersion, produceRequest(topic, batch))
 	if err != nil {
 		return err
 	}
@@ -148,14 +153,20 @@ func connect(address string) (session, error) {
 
 func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err error) {
 	recording := false
+	var end time.Time
 	for due := time.Now(); ; due = due.Add(interval) {
 		select {
 		case _, more := <-signals:
+			recording = recording || more
 			if !more {
-				return w, nil
+				end = time.Now()
+				signals = nil
 			}
-			recording = true
 		default:
+		}
+		// The overdue requests are still sent. Otherwise a stall until the attack's end would be one sample.
+		if !end.IsZero() && due.After(end) {
+			return w, nil
 		}
 		time.Sleep(time.Until(due))
 		payload, err := s.roundTrip(frame)
@@ -219,11 +230,19 @@ func (s session) newTopic(name string, partitions int32) error {
 const produceVersion = 9
 
 func produce(topic string, batch record.Batch) ([]byte, error) {
-	return encode(kafka.KeyProduce, produceVersion, &message.ProduceRequest{Acks: -1, TimeoutMs: 30_000,
-		TopicData: []message.ProduceTopic{{Name: topic, PartitionData: []message.ProducePartition{{Records: codec.Records{Bytes: batch}}}}}})
+	return encode(kafka.KeyProduce, produceVersion, produceRequest(topic, batch))
+}
+
+func produceRequest(topic string, batch record.Batch) *message.ProduceRequest {
+	return &message.ProduceRequest{Acks: -1, TimeoutMs: 30_000,
+		TopicData: []message.ProduceTopic{{Name: topic, PartitionData: []message.ProducePartition{{Records: codec.Records{Bytes: batch}}}}}}
 }
 
 func encode(key kafka.APIKey, version int16, m codec.Message) ([]byte, error) {
+	return encodeAs(floodID, key, version, m)
+}
+
+func encodeAs(clientID string, key kafka.APIKey, version int16, m codec.Message) ([]byte, error) {
 	api, _ := message.Lookup(key)
-	return codec.EncodeRequest(codec.RequestHeader{Key: key, Version: version, CorrelationID: 1, ClientID: "flood", HasClientID: true}, api.IsFlexible(version), m)
+	return codec.EncodeRequest(codec.RequestHeader{Key: key, Version: version, CorrelationID: 1, ClientID: clientID, HasClientID: true}, api.IsFlexible(version), m)
 }
