@@ -16,7 +16,7 @@ export ALL_CLIENTS=1
 # These mostly wait, so they share the machine. The longest come first.
 shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts differential docker systemd team-tools'
 # These need every core, or measure time.
-alone='kubelet power-cuts rates tests race go-suite cluster-faults fast-faults fast-latency fast-etcd other-stores arm64 dist publish floods logincost fetch-cost fuzz'
+alone='kubelet power-cuts rates tests race go-suite cluster-faults fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
@@ -28,7 +28,7 @@ unset SUITES
 # e2e PACKAGES ARGS...: runs Go tests under test/e2e with their long variants.
 e2e() { SOAK=$length PACKAGES=$1 scripts/go-suite.sh -timeout 3h "${@:2}"; }
 # These tests of cluster mode are parts of their own.
-own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile'
+own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile|QuietTeamBeside'
 cluster_faults() { e2e "./test/e2e/cluster $*" -skip "$own_parts"; }
 
 run_part() {
@@ -49,6 +49,7 @@ run_part() {
   fast-clients) FAST_COMMITS=1 SOAK=1 scripts/cluster-clients.sh ;;
   fast-etcd) e2e ./test/e2e/cluster -run EtcdLevelsOff ;;
   fast-latency) e2e ./test/e2e/cluster -run RealClientsWhile ;;
+  neighbors) e2e ./test/e2e/cluster -run QuietTeamBeside ;;
   fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;

@@ -164,9 +164,7 @@ func TestFastCommitsRaiseNoAlertWhenQuiet(t *testing.T) {
 // Its resident memory includes as many pages of its database as the kernel leaves mapped. That part
 // can grow while the database does not, so the anonymous memory shows whether it levels off.
 //
-// After 16 checkpoints all partitions merge their segments at once, which can slow commits down for
-// some seconds. That may leave an alert pending for its window of five minutes. The test outlasts
-// that window, so the alert must end without firing.
+// Each partition first merges its segments after 16 to 31 checkpoints, so the test sees only some of them do it.
 func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	soak.Only(t)
 	t.Parallel()
@@ -176,7 +174,6 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 		minutes     = 23
 		settled     = 12  // minutes
 		tolerance   = 1.2 // steady growth would be 1.9
-		partitions  = 4 * brokers
 		merges      = `kaasd_cluster_segments_written_total{reason="merge"}`
 	)
 	s := newSteadyCluster(t, harness.RunEtcd(t, 3, fmt.Sprint("--quota-backend-bytes=", quota)))
@@ -205,8 +202,8 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 				minute, copied[minute]/mib, metrics[merges], size[minute]/mib, resident/mib, anonymous/mib)
 		}
 	}
-	if got := s.Metrics(t)[merges]; got < partitions {
-		t.Errorf("got %v merges, want at least %d", got, partitions)
+	if got := s.Metrics(t)[merges]; got == 0 {
+		t.Error("got no merges, want some")
 	}
 	checkAlerts()
 	finish()
