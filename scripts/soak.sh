@@ -16,7 +16,7 @@ export ALL_CLIENTS=1
 # These mostly wait, so they share the machine. The longest come first.
 shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts differential docker systemd team-tools'
 # These need every core, or measure time.
-alone='kubelet power-cuts rates tests race go-suite cluster-faults fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
+alone='kubelet power-cuts rates tests race go-suite cluster-faults restarts fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
@@ -28,7 +28,7 @@ unset SUITES
 # e2e PACKAGES ARGS...: runs Go tests under test/e2e with their long variants.
 e2e() { SOAK=$length PACKAGES=$1 scripts/go-suite.sh -timeout 3h "${@:2}"; }
 # These tests of cluster mode are parts of their own.
-own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile|QuietTeamBeside'
+own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile|QuietTeamBeside|DefaultClientsThrough|KafkaJSConsumers'
 cluster_faults() { e2e "./test/e2e/cluster $*" -skip "$own_parts"; }
 
 run_part() {
@@ -45,6 +45,7 @@ run_part() {
   team-tools) e2e ./test/e2e/teamtools ;;
   hosts) e2e ./test/e2e/cluster -run SeparateHosts ;;
   cluster-faults) cluster_faults ;;
+  restarts) e2e ./test/e2e/cluster -run 'DefaultClientsThrough|KafkaJSConsumers' ;;
   fast-faults) FAST_COMMITS=1 e2e ./test/e2e/cluster -skip "$own_parts|TestFastCommits" ;;
   fast-clients) FAST_COMMITS=1 SOAK=1 scripts/cluster-clients.sh ;;
   fast-etcd) e2e ./test/e2e/cluster -run EtcdLevelsOff ;;

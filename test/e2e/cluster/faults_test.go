@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/test/harness"
 	"kaasd/test/soak"
 
 	"github.com/google/go-cmp/cmp"
@@ -111,7 +112,11 @@ func TestFailover(t *testing.T) {
 func TestHandoverFencesNoBroker(t *testing.T) {
 	t.Parallel()
 	// No wait in this test lasts long enough for a lease to expire.
-	s := newScenario(t, 1, 5*time.Minute)
+	s := prepareScenario(t, harness.RunEtcd(t, 1), 5*time.Minute)
+	s.defaultClients = true
+	s.must(s.Grow(brokers))
+	s.startLoad()
+	s.awaitHealthy()
 	s.run(handoverFaults...)
 	if got := s.Metrics(t)["kaasd_cluster_fencings_total"]; got != 0 {
 		t.Errorf("got %v fencings, want none", got)

@@ -41,6 +41,8 @@ type scenario struct {
 	rand  *rand.Rand
 	load  *workload.Workload
 	fence fenceAudit
+
+	defaultClients bool // the load's clients have franz-go's own timeouts and backoffs
 }
 
 func newScenario(t *testing.T, etcdMembers int, lease time.Duration, flags ...string) *scenario {
@@ -71,7 +73,11 @@ func scenarioOn(t *testing.T, etcd *harness.Etcd, store *harness.MinIO, lease ti
 func (s *scenario) startLoad() {
 	s.must(s.Start())
 	harness.CreateTopic(s.t, s.Addresses(), probeTopic, brokers, nil)
-	s.load = workload.Start(s.t, s.Addresses())
+	if s.defaultClients {
+		s.load = workload.StartWithDefaults(s.t, s.Addresses())
+	} else {
+		s.load = workload.Start(s.t, s.Addresses())
+	}
 	s.awaitServing(s.Nodes)
 }
 
@@ -110,7 +116,7 @@ func receive[T any](s *scenario, c <-chan T, what string) (value T) {
 // connect returns a client, which the caller closes.
 func (s *scenario) connect(options ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.Addresses()...), kgo.DisableClientMetrics(),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	s.must(err)
 	return client
 }

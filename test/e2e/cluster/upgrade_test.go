@@ -54,7 +54,7 @@ var (
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
 	formats := map[string]newFormat{
-		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {},
+		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {},
 	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
@@ -119,6 +119,7 @@ func prepareUpgrade(t *testing.T, version string, format newFormat) *upgrade {
 	u := &upgrade{scenario: s, released: binary, current: s.Binary, format: format}
 	u.hasTenants = released.Release(version).Since("0.4.0")
 	s.Binary = binary
+	s.defaultClients = true
 	s.Flags = append(s.Flags, "--authorizer-class-name=acl", "--super-users=User:ANONYMOUS")
 	return u
 }

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -49,6 +50,7 @@ func allPartitions() (all []partition) {
 // Workload is a set of running clients and their history.
 type Workload struct {
 	seeds     []string
+	tuning    []kgo.Opt
 	topicIDs  map[string]kadm.TopicID
 	cancel    context.CancelFunc
 	clients   sync.WaitGroup
@@ -64,13 +66,28 @@ type Workload struct {
 	failure   error            // the first error that no fault may cause
 }
 
-// Start creates the topics and runs the clients until Finish, Abandon or the end of the
-// test.
+// Start is StartWithDefaults for faults that make a broker hang, drop its packets or lose its topics. With
+// the defaults, a client would wait 20 s for each such broker, and give up on a topic after four attempts.
 func Start(t testing.TB, seeds []string) *Workload {
+	t.Helper()
+	return start(t, seeds,
+		kgo.MetadataMinAge(retryDelay), kgo.MetadataMaxAge(5*time.Second), kgo.UnknownTopicRetries(-1),
+		kgo.RequestTimeoutOverhead(2*time.Second), kgo.ProduceRequestTimeout(3*time.Second), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryDelay }), kgo.ProducerLinger(0), kgo.DisableClientMetrics())
+}
+
+// StartWithDefaults creates the topics and runs the clients until Finish, Abandon or the end of the
+// test. They have franz-go's default timeouts and backoffs.
+func StartWithDefaults(t testing.TB, seeds []string) *Workload {
+	t.Helper()
+	return start(t, seeds)
+}
+
+func start(t testing.TB, seeds []string, tuning ...kgo.Opt) *Workload {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &Workload{
-		seeds: seeds, topicIDs: map[string]kadm.TopicID{}, cancel: cancel,
+		seeds: seeds, tuning: tuning, topicIDs: map[string]kadm.TopicID{}, cancel: cancel,
 		written: map[partition]int{}, newest: map[string]int{}, lastError: map[string]error{},
 	}
 	t.Cleanup(w.Abandon)
@@ -95,16 +112,12 @@ func (w *Workload) startProducer(run func()) {
 	})
 }
 
-// connect returns a client that soon gives up on a broker that hangs, and that reports
-// data loss instead of recovering from it.
+// connect returns a client that reports data loss instead of recovering from it.
 func (w *Workload) connect(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(w.seeds...), kgo.DisableClientMetrics(), kgo.MetadataMinAge(retryDelay), kgo.MetadataMaxAge(5 * time.Second),
-		kgo.RequestTimeoutOverhead(2 * time.Second), kgo.ProduceRequestTimeout(3 * time.Second), kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return retryDelay }), kgo.UnknownTopicRetries(-1),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.StopProducerOnDataLossDetected(),
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{
+		kgo.SeedBrokers(w.seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()),
-	}, options...)...)
+	}, w.tuning, options)...)
 	if err != nil {
 		panic(err) // the options are invalid
 	}

@@ -1,4 +1,5 @@
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -9,24 +10,25 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/**
- * Produces numbered records until its input is closed, and consumes the topic in a group until it is killed.
- *
- * <p>Arguments: SERVERS TOPIC PARTITIONS RECORDS_PER_SECOND. numbered_client.py describes the output.
- */
+/** The program of the Java client. ../doc.go describes its arguments and output. */
 public final class NumberedClient {
     private NumberedClient() {}
 
     public static void main(String[] args) throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         new Thread(() -> consume(args[0], args[1])).start();
-        new Thread(() -> produce(args[0], args[1], Integer.parseInt(args[2]), Integer.parseInt(args[3]), stop)).start();
+        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", args[0]));
+        for (int i = 4; i < args.length; i++) {
+            String[] setting = args[i].split("=", 2);
+            config.put(setting[0], setting[1]);
+        }
+        new Thread(() -> produce(config, args[1], Integer.parseInt(args[2]), Integer.parseInt(args[3]), stop)).start();
         System.in.readAllBytes();
         stop.set(true);
     }
 
     private static void consume(String servers, String topic) {
-        Map<String, Object> config = Map.of("bootstrap.servers", servers, "group.id", "java", "auto.offset.reset", "earliest");
+        Map<String, Object> config = Map.of("bootstrap.servers", servers, "group.id", "java-" + topic, "auto.offset.reset", "earliest");
         try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (true) {
@@ -39,11 +41,10 @@ public final class NumberedClient {
         }
     }
 
-    private static void produce(String servers, String topic, int partitions, int rate, AtomicBoolean stop) {
-        Map<String, Object> config = Map.of("bootstrap.servers", servers, "linger.ms", 0);
+    private static void produce(Map<String, Object> config, String topic, int partitions, int rate, AtomicBoolean stop) {
         int number = 0;
         try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
-            for (; !stop.get(); number++) {
+            for (; rate > 0 && !stop.get(); number++) {
                 String value = "java-" + number;
                 long sentAt = System.currentTimeMillis();
                 long start = System.nanoTime();

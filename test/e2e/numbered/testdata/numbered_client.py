@@ -1,14 +1,4 @@
-"""Produces numbered records with librdkafka until its input is closed, and consumes the topic until it is killed.
-
-Usage: numbered_client.py SERVERS TOPIC PARTITIONS RECORDS_PER_SECOND
-
-It prints these lines:
-
-    acked PARTITION OFFSET VALUE SENT_AT_MS LATENCY_US
-    read PARTITION OFFSET VALUE
-    error TEXT
-    sent COUNT        once all records have their result
-"""
+"""The program of librdkafka. ../doc.go describes its arguments and output."""
 
 import os
 import sys
@@ -28,7 +18,7 @@ def describe(message: Message) -> str:
 
 
 def consume(servers: str, topic: str) -> None:
-    consumer = Consumer({"bootstrap.servers": servers, "group.id": "librdkafka", "auto.offset.reset": "earliest"})
+    consumer = Consumer({"bootstrap.servers": servers, "group.id": f"librdkafka-{topic}", "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     while True:
         message = consumer.poll(1)
@@ -41,25 +31,25 @@ def on_delivery(sent_at: float, start: float, error: KafkaError | None, message:
     report(f"error {error}" if error else f"acked {describe(message)} {sent_at * 1e3:.0f} {latency * 1e6:.0f}")
 
 
-def produce(servers: str, topic: str, partitions: int, rate: int, stop: threading.Event) -> None:
-    producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 0})
+def produce(servers: str, topic: str, partitions: int, rate: int, settings: list[str], stop: threading.Event) -> None:
+    producer = Producer({"bootstrap.servers": servers, **dict(setting.split("=", 1) for setting in settings)})
     number = 0
-    while not stop.is_set():
-        start = time.monotonic()
-        callback = partial(on_delivery, time.time(), start)
+    start = time.monotonic()
+    while rate > 0 and not stop.is_set():
+        callback = partial(on_delivery, time.time(), time.monotonic())
         producer.produce(topic, f"librdkafka-{number}".encode(), partition=number % partitions, on_delivery=callback)
         number += 1
-        while (remaining := start + 1 / rate - time.monotonic()) > 0:
+        while (remaining := start + number / rate - time.monotonic()) > 0:
             producer.poll(max(remaining, 0.001))
     producer.flush()
     report(f"sent {number}")
 
 
 def main() -> None:
-    servers, topic, partitions, rate = sys.argv[1:]
+    servers, topic, partitions, rate, *settings = sys.argv[1:]
     stop = threading.Event()
     threading.Thread(target=consume, args=(servers, topic)).start()
-    threading.Thread(target=produce, args=(servers, topic, int(partitions), int(rate), stop)).start()
+    threading.Thread(target=produce, args=(servers, topic, int(partitions), int(rate), settings, stop)).start()
     sys.stdin.read()
     stop.set()
 
