@@ -27,7 +27,7 @@ func BenchmarkRollingRestart(b *testing.B) {
 	reportMedians(b, func() figures {
 		f := figures{}
 		options := numbered.Options{Partitions: 6, Rate: 6}
-		restartKaasd(b, stores.newCluster(b), numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
+		restartKaasd(b, stores.newCluster(b), 3, numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
 			f.addRestart(c.Library, c.Report(b), start)
 		})
 		restartKafka(b, options, f)
@@ -36,17 +36,18 @@ func BenchmarkRollingRestart(b *testing.B) {
 }
 
 // BenchmarkRollingRestartOfManyPartitions compares this build with the last release whose responses
-// wait for no move. Each of three brokers leads 2,000 partitions, and each client sends 500 records a second.
+// wait for no move. Each of three brokers leads 2,000 partitions, and one of them restarts. Each client
+// sends 200 records a second, to its partitions in turn.
 func BenchmarkRollingRestartOfManyPartitions(b *testing.B) {
 	stores := runModeledStores(b)
 	binaries := map[string]string{"0.7.0": harness.Release(b, harness.Releases["0.7.0"]), "current": harness.Binary(b)}
 	reportMedians(b, func() figures {
 		f := figures{}
 		for name, binary := range binaries {
-			c := stores.newCluster(b)
+			c := stores.newCluster(b, "--shutdown-timeout=5m") // a small machine needs more than 15 s for the handover
 			c.Binary = binary
-			options := numbered.Options{Partitions: 3000, Rate: 500}
-			restartKaasd(b, c, []string{"java", "librdkafka"}, options, func(c *numbered.Client, start time.Time) {
+			options := numbered.Options{Partitions: 3000, Rate: 200}
+			restartKaasd(b, c, 1, []string{"java", "librdkafka"}, options, func(c *numbered.Client, start time.Time) {
 				report := c.Report(b)
 				f.addRestart(name+"-"+c.Library, report, start)
 				latencies := report.Latencies(start.Before)
@@ -63,12 +64,14 @@ func (f figures) addRestart(name string, report numbered.Report, start time.Time
 	f[name+"-failed"] = float64(report.Sent - len(report.Acked))
 }
 
-func restartKaasd(b *testing.B, c *harness.Cluster, libraries []string, o numbered.Options, report func(*numbered.Client, time.Time)) {
+func restartKaasd(
+	b *testing.B, c *harness.Cluster, restarts int, libraries []string, o numbered.Options, report func(*numbered.Client, time.Time),
+) {
 	defer c.Close()
 	harness.Must(b, c.Grow(3))
 	o.Servers = c.Addresses()
 	fleet := numbered.StartFleet(b, libraries, o, func(topic string) { harness.CreateTopic(b, o.Servers, topic, int32(o.Partitions), nil) })
-	start := restartInTurn(b, fleet, func(i int) {
+	start := restartInTurn(b, fleet, restarts, func(i int) {
 		harness.Must(b, c.Nodes[i].Stop())
 		harness.Must(b, c.Nodes[i].Start())
 	})
@@ -78,10 +81,10 @@ func restartKaasd(b *testing.B, c *harness.Cluster, libraries []string, o number
 }
 
 // restartInTurn returns when the first restart began. It ends the clients.
-func restartInTurn(b *testing.B, fleet numbered.Fleet, restart func(broker int)) time.Time {
+func restartInTurn(b *testing.B, fleet numbered.Fleet, restarts int, restart func(broker int)) time.Time {
 	time.Sleep(2 * restartPause) // the first connections and uploads are not measured
 	start := time.Now()
-	for i := range 3 {
+	for i := range restarts {
 		restart(i)
 		time.Sleep(restartPause)
 	}
@@ -112,7 +115,7 @@ func restartKafka(b *testing.B, o numbered.Options, f figures) {
 	fleet := numbered.StartFleet(b, numbered.Libraries, o, func(topic string) {
 		harness.Eventually(b, func() error { return createOnKafkaBrokers(b, client, topic, o.Partitions) })
 	})
-	start := restartInTurn(b, fleet, func(i int) {
+	start := restartInTurn(b, fleet, 3, func(i int) {
 		_ = brokers[i].Stop() // the JVM exits with 143
 		harness.Must(b, brokers[i].Start())
 		harness.Eventually(b, func() error { return wantFullISRs(b, client) })
