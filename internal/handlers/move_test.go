@@ -281,6 +281,24 @@ func TestLogThatReturnsAcceptsBatchesOfTheSameConnection(t *testing.T) {
 	})
 }
 
+func TestLogThatReturnsAcceptsTheBatchAfterARetriedOne(t *testing.T) {
+	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {
+		p := r.connect(plainListener)
+		send := func(p *peer, producer int64, sequence int32) kafka.Code {
+			return p.produce(12, "m", kafka.TopicID{}, sequenced(producer, sequence)).ErrorCode
+		}
+		c.move(0, 0, moveTime)
+		send(p, 1, 0)
+		send(p, 2, 0)
+		synctest.Wait()
+		clear(c.moves)
+		send(r.connect(plainListener), 1, 0) // stands for the retry on the other broker
+		if retried, other := send(p, 1, 1), send(p, 2, 1); retried != kafka.NoError || other != kafka.NotLeaderOrFollower {
+			t.Errorf("got %s after a retried batch and %s after a missing one, want NONE and NOT_LEADER_OR_FOLLOWER", retried, other)
+		}
+	})
+}
+
 func TestLoadingBrokerAppendsAfterTheLoad(t *testing.T) {
 	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {
 		backlog := &closedBacklog{}

@@ -112,6 +112,8 @@ type produceCall struct {
 	arriving    []producedBatch
 	awaited     map[cluster.LogID]bool // the logs of arriving
 	misdirected []misdirectedBatch
+
+	producers map[*partition.Partition][]storage.Producer // see hasPredecessor
 }
 
 // validate returns an error that applies to the whole request, if any.
@@ -224,7 +226,7 @@ func (p *produceCall) append(b producedBatch) {
 		err = p.checkHeld(b.log())
 	}
 	if err == nil {
-		err = p.c.rejected.check(b.topic, requested)
+		err = p.checkOrder(log, b)
 	}
 	if err == nil && requested.KeepOffsets {
 		err = p.c.authorize(kafka.OpAlterConfigs, kafka.TopicResource(t.Name))

@@ -1,12 +1,16 @@
 package handlers
 
 import (
+	"cmp"
 	"hash/maphash"
 	"math"
+	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
+	"kaasd/internal/storage"
 )
 
 // rejectedBatches keeps an idempotent producer's batches in order while a log becomes
@@ -18,7 +22,8 @@ import (
 //  3. The producer retries batch 1, which is now out of order.
 //
 // A connection therefore also rejects each batch that directly follows a rejected one.
-// That ends when the producer goes back to its oldest unacknowledged batch.
+// That ends when the producer goes back to its oldest unacknowledged batch, or when the log has the
+// rejected batch after all.
 //
 // The map holds the last rejected batch, by sequenceKey.
 type rejectedBatches map[uint64]rejectedBatch
@@ -60,17 +65,38 @@ func sequenceKey(t *message.ProduceTopic, p *message.ProducePartition) (key uint
 	return maphash.Comparable(sequenceSeed, scope{topicRef{name: t.Name, id: t.TopicID}, p.Index, producer}), true
 }
 
-// check returns an error if a batch directly follows a rejected one.
-func (r rejectedBatches) check(t *message.ProduceTopic, p *message.ProducePartition) error {
-	if len(r) == 0 {
+// checkOrder returns an error if a batch directly follows a rejected one that the log lacks.
+func (p *produceCall) checkOrder(log *partition.Partition, b producedBatch) error {
+	if len(p.c.rejected) == 0 {
 		return nil
 	}
-	key, idempotent := sequenceKey(t, p)
-	if last, ok := r[key]; ok && idempotent && last.nextSequence == record.Batch(p.Records.Bytes).BaseSequence() {
+	requested := &b.topic.PartitionData[b.index]
+	key, idempotent := sequenceKey(b.topic, requested)
+	last, ok := p.c.rejected[key]
+	batch := record.Batch(requested.Records.Bytes)
+	if ok && idempotent && last.nextSequence == batch.BaseSequence() && !p.hasPredecessor(log, batch) {
 		return last.followerError()
 	}
-	delete(r, key)
+	delete(p.c.rejected, key)
 	return nil
+}
+
+// hasPredecessor reports whether a log has the batch before b. A producer has then retried that one
+// on another broker, and the log has returned here since.
+func (p *produceCall) hasPredecessor(log *partition.Partition, b record.Batch) bool {
+	producers, listed := p.producers[log]
+	if !listed { // once per request, because the list can be long
+		producers, _ = log.Producers() // without it, the batch is rejected
+		if p.producers == nil {
+			p.producers = map[*partition.Partition][]storage.Producer{}
+		}
+		p.producers[log] = producers
+	}
+	i, known := slices.BinarySearchFunc(producers, b.ProducerID(), func(s storage.Producer, id int64) int { return cmp.Compare(s.ID, id) })
+	if !known || producers[i].Epoch != b.ProducerEpoch() {
+		return false
+	}
+	return (producers[i].LastSequence+1)&math.MaxInt32 == b.BaseSequence()
 }
 
 // trackRejected records the batches of a request that the producer is going to retry.
