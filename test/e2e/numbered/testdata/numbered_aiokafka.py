@@ -5,6 +5,7 @@ import sys
 import time
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka.errors import KafkaError
 
 
 def report(line: str) -> None:
@@ -19,7 +20,7 @@ async def consume(servers: str, topic: str) -> None:
         ) as consumer:
             async for record in consumer:
                 report(f"read {record.partition} {record.offset} {record.value.decode()}")
-    except Exception as error:
+    except KafkaError as error:
         report(f"error consume: {error!r}")
 
 
@@ -28,7 +29,7 @@ async def send(producer: AIOKafkaProducer, topic: str, partition: int, value: st
     start = time.monotonic()
     try:
         result = await producer.send_and_wait(topic, value.encode(), partition=partition)
-    except Exception as error:
+    except KafkaError as error:
         report(f"error {value}: {error!r}")
         return
     report(f"acked {result.partition} {result.offset} {value} {sent_at * 1e3:.0f} {(time.monotonic() - start) * 1e6:.0f}")
