@@ -60,7 +60,7 @@ func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.Fin
 // that is every broker, and KafkaJS stops a consumer for good if all of them fail or report an error.
 func (c *call) awaitCoordinator(kind cluster.CoordinatorType, key string) (kafka.BrokerID, error) {
 	log := c.h.Cluster.CoordinatorLog(kind, key)
-	c.awaitMoves(log)
+	c.awaitMoves(moveAllowance, log)
 	id, err := c.h.Cluster.Coordinator(kind, key)
 	if err != nil && !c.h.Cluster.Serving() {
 		if owners := c.h.Cluster.Assignment(log.Topic, log.Partition).Replicas; len(owners) > 0 {

@@ -37,10 +37,16 @@ func (s *session) mayAwaitMove(log cluster.LogID) bool {
 // the connection's allowance have ended. The caller must then call stop, and may do so earlier.
 // Both results are nil if there is nothing to wait for. Any goroutine may call watchMoves.
 func (s *session) watchMoves(logs []cluster.LogID) (ended <-chan struct{}, stop func()) {
+	return s.watchMovesFor(moveAllowance, logs)
+}
+
+// watchMovesFor is watchMoves with a further limit.
+func (s *session) watchMovesFor(limit time.Duration, logs []cluster.LogID) (ended <-chan struct{}, stop func()) {
 	if !slices.ContainsFunc(logs, s.mayAwaitMove) {
 		return nil, nil
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), s.moveWaits.begin(time.Now()))
+	now := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), min(limit, s.moveWaits.begin(now).Sub(now)))
 	go func() {
 		defer cancel()
 		s.h.Cluster.AwaitMoves(ctx, logs)
@@ -51,10 +57,10 @@ func (s *session) watchMoves(logs []cluster.LogID) (ended <-chan struct{}, stop 
 	}
 }
 
-// awaitMoves parks the request for watchMoves. It reports false if there was nothing to wait for,
+// awaitMoves parks the request for watchMovesFor. It reports false if there was nothing to wait for,
 // or if the server needs the response at once.
-func (c *call) awaitMoves(logs ...cluster.LogID) bool {
-	ended, stop := c.watchMoves(logs)
+func (c *call) awaitMoves(limit time.Duration, logs ...cluster.LogID) bool {
+	ended, stop := c.watchMovesFor(limit, logs)
 	if ended == nil {
 		return false
 	}
@@ -72,7 +78,7 @@ func (c *call) awaitListedLeaders(bytes int, leaderless func() []cluster.LogID, 
 			break
 		}
 		c.request.Keep(int64(bytes))
-		waited = c.awaitMoves(logs...)
+		waited = c.awaitMoves(moveAllowance, logs...)
 		if err := c.prepareResponse(bytes); err != nil {
 			return err
 		}

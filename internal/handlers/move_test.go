@@ -268,6 +268,23 @@ func TestNoBatchPassesAHeldRejection(t *testing.T) {
 	})
 }
 
+// Partitions 1 and 2 have been loading for too long to be awaited. Their rejections are held all the same.
+func TestNoBatchPassesARejectionThatAnotherMoveHolds(t *testing.T) {
+	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {
+		c.move(0, 0, time.Second)
+		c.move(1, -moveWindow, moveWindow+moveTime, toHere)
+		c.move(2, -moveWindow, moveWindow+moveTime, toHere)
+		p := r.connect(plainListener)
+		p.pipeline(produceToMoving(0, 1))
+		p.pipeline(produceToMoving(2))
+		time.Sleep(moveTime)
+		_, resp := p.pipeline(produceToMoving(1, 2))
+		if got := r.endOfMoving(1) + r.endOfMoving(2); got != 0 || !resp.Close {
+			t.Errorf("got %d records and close=%v, want none and a closed connection", got, resp.Close)
+		}
+	})
+}
+
 func TestLogThatReturnsAcceptsBatchesOfTheSameConnection(t *testing.T) {
 	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {
 		c.move(0, 0, moveTime)
@@ -341,7 +358,15 @@ func TestProduceIsHeldNoLongerThanItAllows(t *testing.T) {
 		c.move(0, 0, time.Hour)
 		p, req := r.connect(plainListener), produceToMoving(0)
 		req.TimeoutMs = 100
-		wantDuration(t, 100*time.Millisecond, func() { p.produceAll(req) })
+		wantDuration(t, 50*time.Millisecond, func() { p.produceAll(req) })
+		c.move(1, 0, moveTime, toHere)
+		early := produceToMoving(1)
+		early.TimeoutMs = 100
+		wantDuration(t, 50*time.Millisecond, func() {
+			if got := r.connect(plainListener).produceAll(early).Responses[0].PartitionResponses[0]; got.ErrorCode != kafka.NotLeaderOrFollower {
+				t.Errorf("got %s from a slow load, want NOT_LEADER_OR_FOLLOWER", got.ErrorCode)
+			}
+		})
 		req.Acks = 0
 		wantDuration(t, 0, func() { p.send(kafka.KeyProduce, 12, req) })
 		if !p.last.Close {

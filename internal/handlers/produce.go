@@ -48,7 +48,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	} else {
 		p.appendAll(req)
 		p.appendStaged()
-		p.appendArriving()
+		p.appendArriving(req)
 	}
 	c.throttle = bucket.Larger(c.throttle, c.quotas().Charge(model.Produce, c.size, c.now))
 	c.held = p.redirect(req)

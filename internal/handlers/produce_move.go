@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 )
 
 // misdirectedBatch is a batch that was rejected with NOT_LEADER_OR_FOLLOWER.
@@ -39,16 +40,22 @@ func (p *produceCall) postpone(b producedBatch) bool {
 
 // appendArriving waits once for the logs that this broker is loading, and appends their batches.
 // The request's other batches are already on their way to the store.
-func (p *produceCall) appendArriving() {
+func (p *produceCall) appendArriving(req *message.ProduceRequest) {
 	if len(p.arriving) == 0 {
 		return
 	}
 	p.c.leaveBacklog() // other tenants may be waiting for this request's place
-	p.c.awaitMoves(slices.Collect(maps.Keys(p.awaited))...)
+	p.c.awaitMoves(time.Until(p.moveDeadline(req)), slices.Collect(maps.Keys(p.awaited))...)
 	for _, b := range p.arriving {
 		p.append(b)
 	}
 	p.appendStaged()
+}
+
+// moveDeadline ends a request's waits for moves early enough for an upload and the response. A
+// producer that gives up first would send the stored batches again.
+func (p *produceCall) moveDeadline(req *message.ProduceRequest) time.Time {
+	return p.c.now.Add(uploadTimeout(req.TimeoutMs) / 2)
 }
 
 // heldResponse is a Produce response whose leader hints are added after the moves of its
@@ -63,27 +70,28 @@ type heldResponse struct {
 	deadline    time.Time
 }
 
-// redirect names the leaders of the misdirected batches. If some are still moving, it returns the
-// response to hold.
+// redirect names the leaders of the misdirected batches. If a move delays their
+// rejection, also that of an earlier request, it returns the response to hold.
 func (p *produceCall) redirect(req *message.ProduceRequest) *heldResponse {
 	if len(p.misdirected) == 0 || req.Acks == 0 {
 		return nil
 	}
-	r := &heldResponse{session: p.c.session, resp: p.resp, misdirected: p.misdirected}
-	r.deadline = p.c.now.Add(uploadTimeout(req.TimeoutMs))
+	r := &heldResponse{session: p.c.session, resp: p.resp, misdirected: p.misdirected, deadline: p.moveDeadline(req)}
+	var rejected []cluster.LogID
 	for _, b := range p.misdirected {
-		waits := p.c.mayAwaitMove(b.log)
-		if waits || p.awaited[b.log] {
-			p.c.heldLogs.add(b.log)
+		// A broker without a lease also rejects partitions that do not exist.
+		if t, ok := p.c.image.TopicByID(b.log.Topic); ok && partition.CheckIndex(t, b.log.Partition) == nil {
+			rejected = append(rejected, b.log)
 		}
-		if waits {
+		if p.c.mayAwaitMove(b.log) {
 			r.moving = append(r.moving, b.log)
 		}
 	}
 	r.addHints()
-	if len(r.moving) == 0 {
+	if len(r.moving) == 0 && len(p.awaited) == 0 && !p.c.heldLogs.holding() {
 		return nil
 	}
+	p.c.heldLogs.hold(rejected)
 	return r
 }
 
@@ -92,9 +100,6 @@ func (r *heldResponse) addHints() {
 	for _, b := range r.misdirected {
 		b.out.CurrentLeader = r.session.leaderHint(b.log.Topic, b.log.Partition, errMisdirected)
 		r.resp.NodeEndpoints = r.session.withEndpoint(r.resp.NodeEndpoints, b.out.CurrentLeader)
-		if b.out.CurrentLeader != nil {
-			r.session.heldLogs.remove(b.log)
-		}
 	}
 }
 
@@ -129,15 +134,16 @@ func (r *heldResponse) hold(c *call) {
 const heldBytesPerByte = 4
 
 func (r *heldResponse) wait(ctx context.Context) {
-	if ended, stop := r.session.watchMoves(r.moving); ended != nil {
+	s := r.session
+	if ended, stop := s.watchMovesFor(time.Until(r.deadline), r.moving); ended != nil {
 		select {
 		case <-ended:
-		case <-time.After(time.Until(r.deadline)):
 		case <-ctx.Done():
 		}
 		stop()
 	}
 	r.addHints()
+	s.heldLogs.release(func(log cluster.LogID) bool { return s.leaderHint(log.Topic, log.Partition, errMisdirected) != nil })
 }
 
 // heldLogs keeps the batches of any producer in order behind a held rejection:
@@ -146,29 +152,45 @@ func (r *heldResponse) wait(ctx context.Context) {
 //  2. The producer sends batches 2 to 5.
 //  3. The checkpoint fails, so the log accepts appends again. They would get ahead of batch 1.
 //
-// A connection therefore rejects all batches for such a log until it has named another leader. If
-// the log stays here, a retry cannot be told from a queued batch. The connection is then closed,
-// which discards the queue.
+// A connection therefore rejects all batches for the rejected logs of a held response, moving or
+// not, until no response is held and another broker leads them. If a log stays here, a retry cannot be
+// told from a queued batch. The connection is then closed, which discards the queue.
 //
 // It is safe for concurrent use, and has at most one entry for each existing partition.
 type heldLogs struct {
-	mu   sync.Mutex
-	logs map[cluster.LogID]bool
+	mu        sync.Mutex
+	responses int // that are held
+	logs      map[cluster.LogID]bool
 }
 
-func (h *heldLogs) add(log cluster.LogID) {
+func (h *heldLogs) holding() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	return h.responses > 0
+}
+
+// hold adds a response that rejects the logs.
+func (h *heldLogs) hold(logs []cluster.LogID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.responses++
 	if h.logs == nil {
 		h.logs = map[cluster.LogID]bool{}
 	}
-	h.logs[log] = true
+	for _, log := range logs {
+		h.logs[log] = true
+	}
 }
 
-func (h *heldLogs) remove(log cluster.LogID) {
+// release removes a response that is about to be sent.
+func (h *heldLogs) release(ledElsewhere func(cluster.LogID) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.logs, log)
+	h.responses--
+	if h.responses > 0 {
+		return
+	}
+	maps.DeleteFunc(h.logs, func(log cluster.LogID, _ bool) bool { return ledElsewhere(log) })
 	if len(h.logs) == 0 {
 		h.logs = nil
 	}
