@@ -77,7 +77,8 @@ func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
 			defer f.c.addCommitWait(time.Now())
 		}
 		since := max(f.c.now.Add(-reset.Duration).UnixMilli(), 0)
-		if found, err := p.log.ListOffset(f.c.ctx, anyLeaderEpoch, since, f.config.ReadCommitted); err != nil || found.Offset >= 0 {
+		ctx := storage.WithReader(f.c.ctx, f.c.session)
+		if found, err := p.log.ListOffset(ctx, anyLeaderEpoch, since, f.config.ReadCommitted); err != nil || found.Offset >= 0 {
 			return found.Offset, err
 		}
 	}

@@ -100,6 +100,19 @@ func TestWaitForDownloadsIsVisibleAndStaysInItsTenant(t *testing.T) {
 			resp := c.shareFetch(0, func(r *message.ShareFetchRequest) { r.MaxWaitMs = int32(waitTimeout.Milliseconds()) })
 			return strings.HasPrefix(shareSummary(resp), "0-")
 		},
+		"share group that starts by duration": func(p *rawClient) bool {
+			reset := message.IncrementalAlterConfigsConfig{Name: "share.auto.offset.reset", Value: new("by_duration:PT1H")}
+			call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{
+				Resources: []message.IncrementalAlterConfigsResource{
+					{ResourceType: groupConfigType, ResourceName: "new", Configs: []message.IncrementalAlterConfigsConfig{reset}},
+				},
+			})
+			c := &shareClient{rawClient: p, topic: topicID(p, "t")}
+			resp := c.shareFetch(0, func(r *message.ShareFetchRequest) {
+				r.GroupID, r.MaxWaitMs = new("new"), int32(waitTimeout.Milliseconds())
+			})
+			return strings.HasPrefix(shareSummary(resp), "0-")
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
