@@ -14,7 +14,9 @@ const (
 	pooledOutput = 16 << 20
 	pooledWindow = 8 << 20
 
-	// smallBatch is the largest compressed size with which a batch may take smallSlot.
+	// smallBatch is the largest compressed size with which a batch may take smallSlot. With more, a
+	// backfill's batches would queue there too. With less, fewer light producers get past them. The value
+	// is a guess.
 	smallBatch = 4 << 10
 )
 

@@ -18,8 +18,8 @@
 //	fsyncs                   Slots            Whole of the log's main writer;       no effect
 //	                                          Urgent for an internal log; Own for
 //	                                          shared flushes and checkpoints
-//	a cluster's downloads    Slots            Whole of the reader, or else the      no effect
-//	                                          topic's owner; Urgent for a
+//	a cluster's downloads    Slots            Whole of the reader; the topic's      no effect
+//	                                          owner for compaction; Urgent for a
 //	                                          coordinator; Own for merges
 //	decoders                 Slots            the connection's Tenant, or Own       no effect
 //
@@ -39,7 +39,7 @@
 //	2 CPU        the processors are saturated, another tenant     CPU.Take                     cpu
 //	             is active, and it has just had a turn or its
 //	             tenant has used more than the others
-//	3 admission  its tenant is ahead of the disk                  backlog/admission.go         disk
+//	3 admission  its tenant has too much unwritten or a late sync backlog/admission.go         disk
 //	             or the uploads have no room                      storage/remote/admission.go  uploads
 //	4 memory     the budget for requests is used up               server/mempool               nothing
 //	5 decoder    it is compressed, and all decoders are busy      codec/record/pool.go         cpu
@@ -60,6 +60,9 @@
 // the tenant, and says nothing about a CPU that compressed batches saturate while the disk is idle. The
 // producer is as slow as its slowest stage, so it needs all five.
 //
+// Small means up to 4 KiB at stages 2, 5 and 6, and up to 256 KiB at stage 3. A producer with requests of
+// 16 KiB is thus helped only at stages 1 and 3.
+//
 // # Constants
 //
 // Each tuning constant says what goes wrong if it is much higher or lower. "A guess" means that no
@@ -79,7 +82,8 @@
 //  4. shop has 100 kB unwritten at most, so its requests are read at once. Its fsync takes no slot of
 //     the Disk, and waits about three times for the 13 ms.
 //  5. ads has four connections, which get 15 MB/s each. A service of ads that sends 40 kB/s on a fifth
-//     uses less than that, so its requests pass them.
+//     uses less than that, so its requests pass them. They wait until its new connection has earned
+//     credit, and if the disk stalls until the tenant's overdraft of 1 MiB is used up.
 //  6. If shop starts a backfill too, the two alternate in the slots of the Disk. Each gets 30 MB/s, and
 //     may have 15 MB unwritten.
 package turns
