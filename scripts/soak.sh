@@ -28,7 +28,7 @@ unset SUITES
 # e2e PACKAGES ARGS...: runs Go tests under test/e2e with their long variants.
 e2e() { SOAK=$length PACKAGES=$1 scripts/go-suite.sh -timeout 3h "${@:2}"; }
 # These tests of cluster mode are parts of their own.
-own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile|QuietTeamBeside|DefaultClientsThrough|KafkaJSConsumers'
+own_parts='SeparateHosts|EtcdLevelsOff|RealClientsWhile|DefaultConsumersWhile|QuietTeamBeside|DefaultClientsThrough|KafkaJSConsumers'
 cluster_faults() { e2e "./test/e2e/cluster $*" -skip "$own_parts"; }
 
 run_part() {
@@ -49,7 +49,7 @@ run_part() {
   fast-faults) FAST_COMMITS=1 e2e ./test/e2e/cluster -skip "$own_parts|TestFastCommits" ;;
   fast-clients) FAST_COMMITS=1 SOAK=1 scripts/cluster-clients.sh ;;
   fast-etcd) e2e ./test/e2e/cluster -run EtcdLevelsOff ;;
-  fast-latency) e2e ./test/e2e/cluster -run RealClientsWhile ;;
+  fast-latency) e2e ./test/e2e/cluster -run 'RealClientsWhile|DefaultConsumersWhile' ;;
   neighbors) e2e ./test/e2e/cluster -run QuietTeamBeside ;;
   fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;

@@ -164,6 +164,9 @@ func TestFastCommitsRaiseNoAlertWhenQuiet(t *testing.T) {
 // Its resident memory includes as many pages of its database as the kernel leaves mapped. That part
 // can grow while the database does not, so the anonymous memory shows whether it levels off.
 //
+// Small records with consumers take a part of the rate. They leave the most deleted keys, which must not
+// make a commit more expensive.
+//
 // Each partition first merges its segments after 16 to 31 checkpoints, so the test sees only some of them do it.
 func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 	soak.Only(t)
@@ -177,12 +180,15 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 		merges      = `kaasd_cluster_segments_written_total{reason="merge"}`
 	)
 	s := newSteadyCluster(t, harness.RunEtcd(t, 3, fmt.Sprint("--quota-backend-bytes=", quota)))
-	finish := s.offer(fullRate, 12_000)
+	const smallRecords = 300 // per second
+	stopConsumers := s.consumeSmallRecords(smallRecords)
+	finish := s.offer(fullRate-200*smallRecords, 12_000)
 	s.awaitCopies(s.Nodes...)
 	checkAlerts := s.watchAlerts()
 
 	var size, memory, copied [minutes + 1]float64 // the peaks of any member, and the sum of the brokers
 	var anonymous, resident int64                 // the peaks so far
+	var work [minutes + 1]etcdWork
 	start := time.Now()
 	for minute := range minutes + 1 {
 		for ; time.Since(start) < time.Duration(minute)*time.Minute; time.Sleep(time.Second) {
@@ -197,15 +203,22 @@ func TestEtcdLevelsOffAtTheFullRate(t *testing.T) {
 		}
 		metrics := s.Metrics(t)
 		memory[minute], copied[minute] = float64(anonymous), metrics[harness.CopiedBytes]
-		if minute > 0 {
-			t.Logf("minute %2d: %4.0f MiB copied, %2.0f merges; etcd has %4.0f MiB on disk and %4d MiB in memory, %4d of them anonymous",
-				minute, copied[minute]/mib, metrics[merges], size[minute]/mib, resident/mib, anonymous/mib)
+		work[minute] = s.etcdWork()
+		if minute == 0 {
+			continue
+		}
+		cpu := work[minute].perCommitSince(work[minute-1])
+		t.Logf("minute %2d: %4.0f MiB copied, %2.0f merges; etcd has %4.0f MiB on disk and %4d MiB in memory, %4d of them anonymous; %v of CPU for a commit",
+			minute, copied[minute]/mib, metrics[merges], size[minute]/mib, resident/mib, anonymous/mib, cpu)
+		if first := work[1].perCommitSince(work[0]); cpu > cpuTolerance*first {
+			t.Errorf("minute %d: got %v of CPU time for a commit, want at most %d times the %v of the first", minute, cpu, cpuTolerance, first)
 		}
 	}
 	if got := s.Metrics(t)[merges]; got == 0 {
 		t.Error("got no merges, want some")
 	}
 	checkAlerts()
+	stopConsumers()
 	finish()
 	s.wantNoFencing()
 
