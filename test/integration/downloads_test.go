@@ -45,7 +45,16 @@ func startColdBroker(t *testing.T, turns config.Turns) *coldBroker {
 		req.TopicData[0].PartitionData[0].Index = i
 		eventually(t, "the record is stored", func() bool { return p.produceOne(9, req).ErrorCode == kafka.NoError })
 	}
-	(&shareClient{rawClient: p}).alterOffset("g", "t", 0)
+	share := &shareClient{rawClient: p}
+	share.alterOffset("g", "t", 0)
+	share.alterOffset("new", "replayed", 0) // the group exists, but has no offset of "t"
+	reset := []message.IncrementalAlterConfigsConfig{{Name: "share.auto.offset.reset", Value: new("by_duration:PT1H")}}
+	altered := call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{
+		Resources: []message.IncrementalAlterConfigsResource{{ResourceType: groupConfigType, ResourceName: "new", Configs: reset}},
+	})
+	if code := altered.Responses[0].ErrorCode; code != kafka.NoError {
+		t.Fatalf("set the group's config: %v", code)
+	}
 	replayed := topicID(p, "replayed")
 	c.Stop(1)
 
@@ -101,12 +110,6 @@ func TestWaitForDownloadsIsVisibleAndStaysInItsTenant(t *testing.T) {
 			return strings.HasPrefix(shareSummary(resp), "0-")
 		},
 		"share group that starts by duration": func(p *rawClient) bool {
-			reset := message.IncrementalAlterConfigsConfig{Name: "share.auto.offset.reset", Value: new("by_duration:PT1H")}
-			call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{
-				Resources: []message.IncrementalAlterConfigsResource{
-					{ResourceType: groupConfigType, ResourceName: "new", Configs: []message.IncrementalAlterConfigsConfig{reset}},
-				},
-			})
 			c := &shareClient{rawClient: p, topic: topicID(p, "t")}
 			resp := c.shareFetch(0, func(r *message.ShareFetchRequest) {
 				r.GroupID, r.MaxWaitMs = new("new"), int32(waitTimeout.Milliseconds())
