@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,13 +41,20 @@ func (m fakeMove) running() bool { return !time.Now().Before(m.start) && time.No
 // movingCluster is a fakeRemote whose logs follow a schedule. Other logs stay on this broker.
 type movingCluster struct {
 	*fakeRemote
-	moves map[cluster.LogID]fakeMove
+	moves sync.Map      // fakeMove by cluster.LogID
 	id    kafka.TopicID // of the topic "m", which has 20 partitions
+}
+
+// moveOf returns the zero value for a log without a move.
+func (c *movingCluster) moveOf(log cluster.LogID) fakeMove {
+	stored, _ := c.moves.Load(log)
+	m, _ := stored.(fakeMove)
+	return m
 }
 
 func withMoves(t *testing.T, test func(*testing.T, *fixture, *movingCluster), opts ...func(*setup)) {
 	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		c := &movingCluster{fakeRemote: f, moves: map[cluster.LogID]fakeMove{}}
+		c := &movingCluster{fakeRemote: f}
 		r.Cluster = c
 		r.Partitions = partition.Open(c, r.Metadata, nil, zap.NewNop(), prometheus.NewRegistry())
 		c.id = r.topic("m", 20).ID
@@ -61,7 +69,7 @@ func (c *movingCluster) move(index int32, after, length time.Duration, options .
 	for _, apply := range options {
 		apply(&m)
 	}
-	c.moves[cluster.LogID{Topic: c.id, Partition: index}] = m
+	c.moves.Store(cluster.LogID{Topic: c.id, Partition: index}, m)
 }
 
 func inCheckpoint(m *fakeMove) { m.checkpoint = true }
@@ -73,8 +81,8 @@ func toHere(m *fakeMove) {
 }
 
 func (c *movingCluster) Assignment(topic kafka.TopicID, index int32) cluster.Assignment {
-	switch m, ok := c.moves[cluster.LogID{Topic: topic, Partition: index}]; {
-	case ok && !time.Now().Before(m.end):
+	switch m := c.moveOf(cluster.LogID{Topic: topic, Partition: index}); {
+	case !m.end.IsZero() && !time.Now().Before(m.end):
 		return cluster.Assignment{Leader: m.to, LeaderEpoch: 1}
 	case m.running() && !m.checkpoint:
 		return cluster.Assignment{Leader: cluster.NoBroker, Replicas: []int32{1}}
@@ -96,7 +104,7 @@ func (c *movingCluster) Coordinator(t cluster.CoordinatorType, key string) (kafk
 }
 
 func (c *movingCluster) Moving(log cluster.LogID) (moving, arriving bool) {
-	m := c.moves[log]
+	m := c.moveOf(log)
 	moving = m.running() && time.Since(m.start) < moveWindow
 	return moving, moving && m.arriving
 }
@@ -104,7 +112,7 @@ func (c *movingCluster) Moving(log cluster.LogID) (moving, arriving bool) {
 func (c *movingCluster) AwaitMoves(ctx context.Context, logs []cluster.LogID) {
 	for _, log := range logs {
 		if moving, _ := c.Moving(log); moving {
-			m := c.moves[log]
+			m := c.moveOf(log)
 			select {
 			case <-time.After(min(time.Until(m.end), moveWindow-time.Since(m.start))):
 			case <-ctx.Done():
@@ -132,7 +140,7 @@ type movingLog struct {
 func (l movingLog) isHere() bool { return l.c.Assignment(l.id.Topic, l.id.Partition).Leader == 1 }
 
 func (l movingLog) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions) (storage.Appended, error) {
-	if !l.isHere() || l.c.moves[l.id].running() {
+	if !l.isHere() || l.c.moveOf(l.id).running() {
 		return storage.Appended{}, errMoved
 	}
 	return l.Log.AppendWith(b, now, o)
@@ -291,7 +299,7 @@ func TestLogThatReturnsAcceptsBatchesOfTheSameConnection(t *testing.T) {
 		p := r.connect(plainListener)
 		p.produceAll(produceToMoving(0))
 		synctest.Wait()
-		clear(c.moves)
+		c.moves.Clear()
 		if got := p.produce(12, "m", kafka.TopicID{}, batch("a")); got.ErrorCode != kafka.NoError || p.last.Close {
 			t.Errorf("got %+v and close=%v, want success", got, p.last.Close)
 		}
@@ -308,7 +316,7 @@ func TestLogThatReturnsAcceptsTheBatchAfterARetriedOne(t *testing.T) {
 		send(p, 1, 0)
 		send(p, 2, 0)
 		synctest.Wait()
-		clear(c.moves)
+		c.moves.Clear()
 		send(r.connect(plainListener), 1, 0) // stands for the retry on the other broker
 		if retried, other := send(p, 1, 1), send(p, 2, 1); retried != kafka.NoError || other != kafka.NotLeaderOrFollower {
 			t.Errorf("got %s after a retried batch and %s after a missing one, want NONE and NOT_LEADER_OR_FOLLOWER", retried, other)
@@ -323,8 +331,8 @@ func TestLoadingBrokerAppendsAfterTheLoad(t *testing.T) {
 		c.move(0, 0, moveTime, toHere)
 		c.move(1, 0, moveTime, toHere)
 		time.AfterFunc(moveTime/2, func() {
-			if got := r.endOfMoving(2); got != 1 || backlog.open != 0 {
-				t.Errorf("during the wait, got %d records in the loaded partition and %d admitted requests, want 1 and 0", got, backlog.open)
+			if got := r.endOfMoving(2); got != 1 || backlog.open.Load() != 0 {
+				t.Errorf("during the wait, got %d records in the loaded partition and %d admitted requests, want 1 and 0", got, backlog.open.Load())
 			}
 		})
 		p := r.connect(plainListener)

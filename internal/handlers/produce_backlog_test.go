@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,14 +17,14 @@ import (
 // closedBacklog holds all requests until turn is closed.
 type closedBacklog struct {
 	turn chan struct{}
-	open int // requests that are not done
+	open atomic.Int64 // requests that are not done
 	last turns.Tenant
 }
 
 func (b *closedBacklog) AdmitProduce(writer turns.Tenant, _ *turns.Flow, _ int) (<-chan struct{}, func()) {
 	b.last = writer
-	b.open++
-	return b.turn, func() { b.open-- }
+	b.open.Add(1)
+	return b.turn, func() { b.open.Add(-1) }
 }
 
 func TestFirstRequestOfAConnectionWaitsForItsTenant(t *testing.T) {
@@ -67,8 +68,8 @@ func TestHeldProducerKeepsItsGroupSession(t *testing.T) {
 		mute.Done()
 		p.session.End()
 		time.Sleep(maxHold)
-		if groups := r.nonEmptyGroups(); groups != "" || backlog.open != 0 {
-			t.Errorf("got groups %q and %d open requests after the disconnect, want none", groups, backlog.open)
+		if groups := r.nonEmptyGroups(); groups != "" || backlog.open.Load() != 0 {
+			t.Errorf("got groups %q and %d open requests after the disconnect, want none", groups, backlog.open.Load())
 		}
 	})
 }
