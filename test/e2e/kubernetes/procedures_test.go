@@ -47,7 +47,7 @@ func TestProceduresStopAtFirstError(t *testing.T) {
 		{page: "cluster-operations.md", text: "&&\n     etcdutl"},
 		{page: "cluster.md", text: "kaasd cluster recover"},
 		{page: "backup.md", text: "job/kaasd-restore"},
-		{page: "tenants.md", text: "tenant delete shop"},
+		{page: "tenants.md", text: "tenant delete shop --delete-data --dry-run"},
 		{page: "migration.md", text: "--access acl"},
 	} {
 		script := harness.ShellBlock(t, "docs/"+block.page, block.text)
