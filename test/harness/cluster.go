@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,8 @@ type Cluster struct {
 	// BinaryFlags returns additional flags of a broker for each binary that it may run,
 	// because an earlier release rejects newer flags. It may be nil.
 	BinaryFlags func(id int32) map[string][]string
+
+	addresses map[int32]string // of removed nodes, by ID
 }
 
 // Node is a broker of a Cluster.
@@ -89,6 +92,9 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 	n.EtcdEndpoints = etcd
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
 	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.Flags, flags)...)
+	// franz-go ignores the address in a FindCoordinator response. It would send EndTxn to a node's
+	// earlier address until it refreshes its metadata, which by default takes five minutes.
+	n.Address = cmp.Or(c.addresses[n.ID], n.Address)
 	if c.Network != nil {
 		n.Host = c.Network.addHost(filepath.Base(dir))
 		n.Address = n.Host.freeAddress()
@@ -171,6 +177,10 @@ func (c *Cluster) Close() {
 func (c *Cluster) RemoveLast() {
 	last := c.Nodes[len(c.Nodes)-1]
 	c.Nodes = c.Nodes[:len(c.Nodes)-1]
+	if c.addresses == nil {
+		c.addresses = map[int32]string{}
+	}
+	c.addresses[last.ID] = last.Address
 	if last.Running() {
 		last.Kill()
 	}
