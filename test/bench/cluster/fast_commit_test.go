@@ -107,7 +107,7 @@ func (tc fastCommitCase) run(b *testing.B, c *harness.Cluster) figures {
 
 // createTopics creates topics with one partition, and returns once each has acknowledged a record.
 func (l *load) createTopics(replicas int16, topics []string, options ...kgo.Opt) {
-	client := l.client(options...)
+	client := l.client(append(options, kgo.UnknownTopicRetries(-1))...) // Kafka's brokers can take seconds to learn of a topic
 	created, err := kadm.NewClient(client).CreateTopics(l.running, 1, replicas, nil, topics...)
 	harness.Must(l.b, err)
 	harness.Must(l.b, created.Error())

@@ -27,7 +27,8 @@ type Feed struct {
 func StartFeed(t testing.TB, servers []string, topic string, partitions int32, period time.Duration) *Feed {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond), kgo.DisableClientMetrics())
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond), kgo.DisableClientMetrics(),
+		kgo.UnknownTopicRetries(-1))
 	harness.Must(t, err)
 	f := &Feed{sentAt: map[Position]time.Time{}}
 	send := func(partition int32) {
