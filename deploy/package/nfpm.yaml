@@ -6,8 +6,8 @@ section: net
 maintainer: The kaasd maintainers
 license: Apache-2.0
 description: |
-  Kafka-compatible broker built around client quotas
-  One static binary runs the broker and administers its quotas and users.
+  Kafka-compatible broker that several teams can share
+  One static binary runs the broker and administers its tenants, quotas and users.
 contents:
   - {src: "${STAGE}/kaasd", dst: /usr/bin/kaasd, expand: true}
   - {src: "${STAGE}/man/*.1.gz", dst: /usr/share/man/man1/, expand: true}

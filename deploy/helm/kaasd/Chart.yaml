@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kaasd
-description: Kafka-compatible broker built around client quotas
+description: Kafka-compatible broker that several teams can share
 type: application
 version: 0.7.0
 appVersion: "0.7.0"
