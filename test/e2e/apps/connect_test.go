@@ -36,9 +36,13 @@ const fileSource = `{
 	"topic": "lines", "exactly.once.support": "required"
 }`
 
+// By default, a worker fails a task for good, or pauses for five minutes, if it cannot read its
+// config topic within 3 s. On a busy machine, its own side of a SCRAM login can take that long.
+const patientWorker = "\nworker.sync.timeout.ms=60000\n"
+
 func startConnect(t *testing.T, class, properties string) *harness.Process {
 	classPath := harness.Cache("kafka-connect-4.0.0", "*")
-	return start(t, harness.Java(classPath, "org.apache.kafka.connect."+class, tempFile(t, properties)))
+	return start(t, harness.Java(classPath, "org.apache.kafka.connect."+class, tempFile(t, properties+patientWorker)))
 }
 
 // The worker and the broker are killed while a file is being copied. A new worker finds
