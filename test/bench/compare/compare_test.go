@@ -20,7 +20,8 @@ import (
 
 var (
 	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup, ceilings and accuracy")
-	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers; kaasd-os has log.flush=os, kaasd-cpu-turns has tenants.turns=cpu, kaasd-no-turns has tenants.turns=none, and 0.3.0 is that release")
+	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers; kaasd-os has log.flush=os, "+
+		"kaasd-cpu-turns has tenants.turns=cpu, kaasd-no-turns has tenants.turns=none, and 0.3.0 is that release")
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
