@@ -8,7 +8,7 @@ import (
 )
 
 // ChartCommit is the commit of 0.7.0, the first release whose Helm chart can run etcd.
-const ChartCommit = "aa1a9581"
+var ChartCommit = Releases["0.7.0"]
 
 // ReleasedChart returns the directory of a copy of the Helm chart of ChartCommit.
 func ReleasedChart(t testing.TB) string {

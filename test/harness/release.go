@@ -38,7 +38,7 @@ func Release(t testing.TB, commit string) string {
 // ReleasedProgram is Release for any program under cmd.
 func ReleasedProgram(t testing.TB, commit, program string) string {
 	t.Helper()
-	SkipWithFastCommits(t, "releases up to 0.6.0 cannot join such a cluster")
+	SkipWithFastCommits(t, "releases up to 0.6.0 cannot join such a cluster, and the tests of later ones set the rate themselves")
 	binary := Cache("releases", commit, program)
 	if _, err := os.Stat(binary); err == nil {
 		return binary

@@ -65,3 +65,13 @@ func TestFastCommitsWaitForTheLastOldBroker(t *testing.T) {
 		t.Errorf("got the warnings %q, want one about fast commits", result.Warnings)
 	}
 }
+
+// Both releases make copies throughout, and each takes over from killed brokers of the other.
+func TestUpgradeAndRollBackWithFastCommits(t *testing.T) {
+	soak.Only(t)
+	t.Parallel()
+	u := prepareUpgrade(t, harness.NewestRelease, newFormat{})
+	u.Flags = append(u.Flags, harness.FastCommitFlag) // awaitHealthy then requires new copies from each broker
+	u.shareSettings()
+	u.run(harness.NewestRelease)
+}

@@ -171,7 +171,7 @@ func (u *upgrade) run(reported string) {
 	}
 	u.awaitMetric(`kaasd_cluster_gc_deleted_objects_total{reason="wal"}`)
 	u.restartWith(u.current, u.Nodes...)
-	if u.fence.copies > 0 {
+	if u.fence.copies > 0 && !u.hasFastCommits() {
 		u.t.Errorf("got %d values with copies in etcd, want none without the setting", u.fence.copies)
 	}
 	if readsAll {
