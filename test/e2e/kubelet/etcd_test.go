@@ -71,11 +71,15 @@ func (s *site) replaceMember() {
 		s.awaitRefusal("kaasd-etcd-1")
 	}
 
-	s.Run(pasted + recipe)
-	s.expectFailure("kubectl -n kafka get configmap kaasd-etcd-join", "not found")
-	list := s.Run("kubectl -n kafka exec kaasd-etcd-1 -- etcdctl --command-timeout 1m member list")
-	if strings.Count(list, "\n") != 2 || strings.Count(list, ", started,") != 3 {
-		s.t.Fatalf("got the members\n%s\nwant three that have started", list)
+	var before string
+	for range 2 { // the second time, it gives a running member a new ID
+		s.Run(pasted + recipe)
+		s.expectFailure("kubectl -n kafka get configmap kaasd-etcd-join", "not found")
+		list := s.Run("kubectl -n kafka exec kaasd-etcd-1 -- etcdctl --command-timeout 1m member list")
+		if strings.Count(list, "\n") != 2 || strings.Count(list, ", started,") != 3 || list == before {
+			s.t.Fatalf("got the members\n%s\nwant three that have started, one of them new", list)
+		}
+		before = list
 	}
 }
 
