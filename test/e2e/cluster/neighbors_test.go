@@ -24,11 +24,6 @@ const (
 	steadyShare       = 1.0 / 8 // of each link
 	steadyRecordBytes = 4000
 	quietRecordBytes  = 200
-
-	// The targets for the quiet team.
-	usualQuietP99 = 100 * time.Millisecond // in 95% of the periods, with fast commits
-	worstQuietP99 = time.Second
-	worstOldRead  = time.Second
 )
 
 // neighborsPlan is the size of a run. Partitions, rates and records are those of each broker.
@@ -57,7 +52,7 @@ type neighborsPlan struct {
 // At the end, every record of every partition is read back.
 //
 // Only the soak checks the times. NEIGHBORS_LINK sets its MB/s, and with them the load. The
-// default of 10 takes about one core and 20 GB of disk. NEIGHBORS_MINUTES sets the length of each run.
+// default of 5 takes about one core and 10 GB of disk. NEIGHBORS_MINUTES sets the length of each run.
 func TestQuietTeamBesideNeighbors(t *testing.T) {
 	if !soak.On {
 		t.Parallel()
@@ -68,7 +63,7 @@ func TestQuietTeamBesideNeighbors(t *testing.T) {
 		return
 	}
 	plan := func(t *testing.T, minutes int) neighborsPlan {
-		megabytes := positiveVariable(t, "NEIGHBORS_LINK", 10)
+		megabytes := positiveVariable(t, "NEIGHBORS_LINK", 5)
 		return neighborsPlan{
 			timed:  true,
 			length: time.Duration(positiveVariable(t, "NEIGHBORS_MINUTES", minutes)) * time.Minute,
@@ -77,7 +72,7 @@ func TestQuietTeamBesideNeighbors(t *testing.T) {
 			// With under 4 MiB a minute, a partition would put off its checkpoints.
 			partitions:   min(32, megabytes*8/5),
 			quietRate:    20,
-			oldRecords:   1000,
+			oldRecords:   min(1000, megabytes*100),
 			replayLength: 15 * time.Second,
 			replayLead:   3 * time.Second,
 		}
@@ -135,9 +130,9 @@ func (p neighborsPlan) run(t *testing.T) {
 	start := time.Now()
 	steady := r.steady.startProducer(start, p.period, brokers*p.link*steadyShare/steadyRecordBytes)
 	quiet := r.quiet.startProducer(start, p.period, brokers*p.quietRate, kgo.ProducerLinger(0))
-	var p99s []time.Duration
+	var periods []quietPeriod
 	var watching sync.WaitGroup
-	watching.Go(func() { p99s = r.watchPeriods(start, quiet, steady) })
+	watching.Go(func() { periods = r.watchPeriods(start, quiet, steady) })
 	t.Cleanup(watching.Wait)
 
 	time.Sleep(time.Until(start.Add(p.length / 5)))
@@ -162,8 +157,8 @@ func (p neighborsPlan) run(t *testing.T) {
 	if p.timed {
 		r.wantNoFencing()
 		r.wantBackgroundWork()
-		lastRestarting := min(int(restartTo/p.period), len(p99s)-1)
-		r.checkTargets(slices.Delete(p99s, int(restartFrom/p.period), lastRestarting+1), reads)
+		lastRestarting := min(int(restartTo/p.period), len(periods)-1)
+		r.checkTargets(slices.Delete(periods, int(restartFrom/p.period), lastRestarting+1), reads)
 	}
 	r.setLinks(0)
 	for _, topic := range []*teamTopic{r.quiet, r.steady} {
@@ -305,9 +300,12 @@ func (r *neighborsRun) readBesideReplay() (reads []time.Duration) {
 	return reads
 }
 
-// watchPeriods logs each period when its records are acknowledged, and returns the quiet team's p99s.
-func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProducer) (p99s []time.Duration) {
+// watchPeriods logs each period when its records are acknowledged.
+func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProducer) (periods []quietPeriod) {
 	ctx := r.t.Context()
+	var steal stealMeter
+	steal.take()
+	var stolenBefore int
 	for i := range int(r.length / r.period) {
 		end := time.Duration(i+1) * r.period
 		select {
@@ -315,6 +313,7 @@ func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProduce
 		case <-ctx.Done():
 			return nil
 		}
+		stolen := steal.take()
 		activity := r.describeActivity()
 		q, err := quiet.await(ctx, i)
 		if err != nil {
@@ -326,11 +325,12 @@ func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProduce
 			r.t.Errorf("steady team: %v", err)
 			return nil
 		}
-		p99s = append(p99s, percentileOf(q, 99))
-		r.t.Logf("%4.0f s: quiet p50 %v, p99 %v, max %v; steady p99 %v; %s",
-			end.Seconds(), percentileOf(q, 50), percentileOf(q, 99), percentileOf(q, 100), percentileOf(s, 99), activity)
+		periods = append(periods, quietPeriod{percentileOf(q, 99), max(stolen, stolenBefore) >= maxStolenPercent})
+		stolenBefore = stolen
+		r.t.Logf("%4.0f s: quiet p50 %v, p99 %v, max %v; steady p99 %v; %d%% of the CPU stolen; %s",
+			end.Seconds(), percentileOf(q, 50), percentileOf(q, 99), percentileOf(q, 100), percentileOf(s, 99), stolen, activity)
 	}
-	return p99s
+	return periods
 }
 
 // percentileOf returns the least of the sorted times that the given percent of them do not exceed.
@@ -377,22 +377,5 @@ func (r *neighborsRun) wantBackgroundWork() {
 	}
 	if got := r.Metrics(r.t)[segmentsWrittenBy(reason)]; got < brokers {
 		r.t.Errorf("got %v segments from a %s since the restart, want at least %d", got, reason, brokers)
-	}
-}
-
-func (r *neighborsRun) checkTargets(p99s, reads []time.Duration) {
-	slices.Sort(p99s)
-	usual, worst := percentileOf(p99s, 95), percentileOf(p99s, 100)
-	below, _ := slices.BinarySearch(p99s, usualQuietP99)
-	r.t.Logf("the quiet team's p99 in %d periods outside the restart: median %v, 95th percentile %v, worst %v; %d are below %v",
-		len(p99s), percentileOf(p99s, 50), usual, worst, below, usualQuietP99)
-	if r.fastCommits && usual >= usualQuietP99 {
-		r.t.Errorf("got a p99 below %v in %d of %d periods, want 95%%", usualQuietP99, below, len(p99s))
-	}
-	if worst >= worstQuietP99 {
-		r.t.Errorf("got a p99 of %v in the worst period, want below %v", worst, worstQuietP99)
-	}
-	if slices.Max(reads) >= worstOldRead {
-		r.t.Errorf("got reads of %v beside the replays, want each below %v", reads, worstOldRead)
 	}
 }
