@@ -52,7 +52,7 @@ type neighborsPlan struct {
 // At the end, every record of every partition is read back.
 //
 // Only the soak checks the times. NEIGHBORS_LINK sets its MB/s, and with them the load. The
-// default of 5 takes about one core and 10 GB of disk. NEIGHBORS_MINUTES sets the length of each run.
+// default of 5 takes about one core and 15 GB of disk. NEIGHBORS_MINUTES sets the length of each run.
 func TestQuietTeamBesideNeighbors(t *testing.T) {
 	if !soak.On {
 		t.Parallel()
