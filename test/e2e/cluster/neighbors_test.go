@@ -52,7 +52,8 @@ type neighborsPlan struct {
 // At the end, every record of every partition is read back.
 //
 // Only the soak checks the times. NEIGHBORS_LINK sets its MB/s, and with them the load. The
-// default of 5 takes about one core and 15 GB of disk. NEIGHBORS_MINUTES sets the length of each run.
+// default of 10 takes one and a half cores and about 25 GB of disk. Do not lower it: at 5, even
+// 0.7.0 meets the targets. NEIGHBORS_MINUTES sets the length of each run.
 func TestQuietTeamBesideNeighbors(t *testing.T) {
 	if !soak.On {
 		t.Parallel()
@@ -63,7 +64,7 @@ func TestQuietTeamBesideNeighbors(t *testing.T) {
 		return
 	}
 	plan := func(t *testing.T, minutes int) neighborsPlan {
-		megabytes := positiveVariable(t, "NEIGHBORS_LINK", 5)
+		megabytes := positiveVariable(t, "NEIGHBORS_LINK", 10)
 		return neighborsPlan{
 			timed:  true,
 			length: time.Duration(positiveVariable(t, "NEIGHBORS_MINUTES", minutes)) * time.Minute,
@@ -72,7 +73,7 @@ func TestQuietTeamBesideNeighbors(t *testing.T) {
 			// With under 4 MiB a minute, a partition would put off its checkpoints.
 			partitions:   min(32, megabytes*8/5),
 			quietRate:    20,
-			oldRecords:   min(1000, megabytes*100),
+			oldRecords:   1000,
 			replayLength: 15 * time.Second,
 			replayLead:   3 * time.Second,
 		}
