@@ -85,6 +85,9 @@ func (s *site) useCluster() {
 	s.awaitBrokers()
 	s.outside = s.findOutsideListener()
 	s.addUser()
+	for i := range brokers { // the kubelet updates each pod's credentials at a time of its own
+		s.Await(fmt.Sprintf(`kubectl -n kafka logs kaasd-%d | grep '"logger":"credstore".*"users":1,'`, i))
+	}
 	s.saveClientFile()
 }
 
