@@ -45,4 +45,22 @@ func TestReleasedChart(t *testing.T) {
 	})
 	load.stop()
 	load.expectStored("these steps")
+
+	s.step("old recipe", func() {
+		s.loseVolumes("kaasd-etcd-0", "kaasd-etcd-1", "kaasd-etcd-2")
+		s.expect(s.Run(fmt.Sprintf(oldRecovery, brokers)), "job kaasd-recover succeeded")
+		s.awaitBrokers()
+		s.outside = s.findOutsideListener()
+		load.expectStored("the recovery of 0.7.0's guide")
+	})
 }
+
+// oldRecovery is the recovery of 0.7.0's guide, which operators have copied. It takes the number of brokers.
+const oldRecovery = `helm upgrade` + helmArgs + `--reuse-values --set cluster.replicas=0
+kubectl -n kafka wait pod -l app.kubernetes.io/name=kaasd,app.kubernetes.io/instance=kaasd --for delete --timeout 5m
+kubectl -n kafka delete statefulset kaasd-etcd --cascade=foreground
+kubectl -n kafka delete pvc -l app.kubernetes.io/name=kaasd-etcd,app.kubernetes.io/instance=kaasd
+kubectl -n kafka delete configmap kaasd-etcd-formed kaasd-etcd-join --ignore-not-found
+helm upgrade` + helmArgs + `--reuse-values --set cluster.job.command=recover
+deploy/helm/backup/wait.sh kafka job/kaasd-recover
+helm upgrade` + helmArgs + `--reuse-values --set cluster.replicas=%d,cluster.job.command=`
