@@ -3,7 +3,9 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -117,8 +119,9 @@ type neighborsRun struct {
 
 	restarting sync.Mutex // held while a broker is down
 
-	mu        sync.Mutex
-	downloads []string // the paths of the GETs since the last takeDownloads
+	mu           sync.Mutex
+	downloads    []string      // the paths of the GETs since the last takeDownloads
+	slowestWrite time.Duration // of the WAL objects since the last takeSlowestWrite
 }
 
 func (p neighborsPlan) run(t *testing.T) {
@@ -126,6 +129,7 @@ func (p neighborsPlan) run(t *testing.T) {
 	r.startCluster(t)
 	r.writeHistory()
 	r.setLinks(p.link)
+	r.takeSlowestWrite()
 	t.Logf("alone, the quiet team reads its old records in %v", r.readUncached(r.old[0]))
 
 	start := time.Now()
@@ -170,13 +174,13 @@ func (p neighborsPlan) run(t *testing.T) {
 }
 
 func (r *neighborsRun) startCluster(t *testing.T) {
-	store := harness.RunMinIO(t)
+	store := r.runStore(t)
 	modeled := harness.NewStoreProxy(store.Address)
 	t.Cleanup(modeled.Close)
 	delays := model.NewDelays(1, 0)
 	modeled.Intercept(func(w http.ResponseWriter, req *http.Request, store http.Handler) {
 		if req.Method != http.MethodGet {
-			delays.Intercept(w, req, store)
+			delays.Intercept(w, req, r.timeWrites(store))
 			return
 		}
 		r.mu.Lock()
@@ -217,13 +221,29 @@ func (r *neighborsRun) runEtcd(t *testing.T) *harness.Etcd {
 	if !r.timed {
 		return harness.RunEtcd(t, 1)
 	}
-	dir, err := os.MkdirTemp("/dev/shm", "kaasd-etcd-")
-	harness.Must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	etcd, err := harness.StartEtcd(dir, 1)
+	etcd, err := harness.StartEtcd(memoryDir(t), 1)
 	harness.Must(t, err)
 	t.Cleanup(etcd.Close)
 	return etcd
+}
+
+// runStore does the same for MinIO where each acknowledgement waits for it. Beside the caches that
+// a replay fills, its syncs take over a second. The long run's objects would not fit in memory.
+func (r *neighborsRun) runStore(t *testing.T) *harness.MinIO {
+	if !r.timed || r.fastCommits {
+		return harness.RunMinIO(t)
+	}
+	store, err := harness.StartMinIO(memoryDir(t))
+	harness.Must(t, err)
+	t.Cleanup(store.Kill)
+	return store
+}
+
+func memoryDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "kaasd-")
+	harness.Must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
 
 // writeHistory creates the topics, and leaves the old records only in the bucket.
@@ -258,6 +278,35 @@ func (r *neighborsRun) restartInTurn() {
 		r.must(n.Start())
 		r.awaitLeaders(r.Nodes)
 	}
+}
+
+// timeWrites measures what MinIO needs for a WAL object once it has arrived. That is no part of the
+// model: it grows when brokers and clients take MinIO's cores or its disk.
+func (r *neighborsRun) timeWrites(store http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.Method != http.MethodPut || !strings.Contains(req.URL.Path, "/wal/") {
+			store.ServeHTTP(w, req)
+			return
+		}
+		body, err := io.ReadAll(req.Body)
+		if err != nil {
+			return // the broker has canceled it
+		}
+		req.Body = io.NopCloser(bytes.NewReader(body))
+		start := time.Now()
+		store.ServeHTTP(w, req)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.slowestWrite = max(r.slowestWrite, time.Since(start))
+	})
+}
+
+func (r *neighborsRun) takeSlowestWrite() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	slowest := r.slowestWrite
+	r.slowestWrite = 0
+	return slowest.Round(time.Millisecond)
 }
 
 func (r *neighborsRun) takeDownloads() []string {
@@ -351,14 +400,14 @@ func (r *neighborsRun) describeActivity() string {
 		down = max(down, link.down.takeCarried())
 	}
 	percent := r.link * r.period.Seconds() / 100
-	text := fmt.Sprintf("busiest link %.0f%% up, %.0f%% down", float64(up)/percent, float64(down)/percent)
+	text := fmt.Sprintf("MinIO's slowest WAL write %v; busiest link %.0f%% up, %.0f%% down", r.takeSlowestWrite(), float64(up)/percent, float64(down)/percent)
 	if !r.restarting.TryLock() {
 		return text + "; restarting"
 	}
 	defer r.restarting.Unlock()
 	m := r.Metrics(r.t)
-	text += fmt.Sprintf("; %.0f checkpoints, %.0f merges, %.0f compactions",
-		m[segmentsWrittenBy("checkpoint")], m[segmentsWrittenBy("merge")], m[segmentsWrittenBy("compaction")])
+	text += fmt.Sprintf("; %.0f WAL objects, %.0f hedges, %.0f checkpoints, %.0f merges, %.0f compactions",
+		m["kaasd_cluster_wal_objects_total"], m["kaasd_cluster_wal_hedged_uploads_total"], m[segmentsWrittenBy("checkpoint")], m[segmentsWrittenBy("merge")], m[segmentsWrittenBy("compaction")])
 	for _, reason := range []string{"bucket_behind", "budget", "metadata", "etcd_space", "etcd_unknown"} {
 		if count := m[fmt.Sprintf("kaasd_cluster_fast_commit_fallbacks_total{reason=%q}", reason)]; count > 0 {
 			text += fmt.Sprintf(", %.0f %s", count, reason)
