@@ -73,7 +73,9 @@ func TestLongPassDoesNotBlockOtherLogs(t *testing.T) {
 				short := &slowLog{holding: ledger.OpenTopic("short", tenant.Owner{User: tt.user}), since: time.Now()}
 				long.segments.Store(60)
 				c := NewCleaner(func() []Log { return []Log{long, short} }, zap.NewNop(), prometheus.NewRegistry())
-				c.Configure(Options{Threads: tt.threads, Backoff: 15 * time.Second, KeyMapBytes: 1 << 20, LoadFactor: 0.9, BytesPerSecond: 1e9, MemoryBytes: 1 << 20})
+				// A pass that yields during a survey finds the queue empty. The long pass yields on
+				// the minute, and no survey of the first 8 minutes falls on one.
+				c.Configure(Options{Threads: tt.threads, Backoff: 13 * time.Second, KeyMapBytes: 1 << 20, LoadFactor: 0.9, BytesPerSecond: 1e9, MemoryBytes: 1 << 20})
 				go c.Run(t.Context())
 
 				time.Sleep(5 * time.Minute)
