@@ -155,38 +155,42 @@ func (p *reportingProducer) verify(s *scenario, rejected []int) {
 			s.t.Errorf("%s: %s", p.topic, line)
 		}
 	}
-	copies := s.countValues(p.topic)
-	maxCopies := 2 // as in Kafka: one attempt from before the rejections, and one after them
-	if p.idempotent {
+	copies := s.producerEpochs(p.topic)
+	// As in Kafka, librdkafka stores one attempt that timed out, and its retry. With idempotence it
+	// does so only in a new epoch, which it starts when another record reaches its delivery timeout.
+	maxCopies := 2
+	if p.topic == "java" {
 		maxCopies = 1
 	}
 	stored := 0
-	for number, n := range copies {
-		stored += n
-		if n > maxCopies {
-			s.t.Errorf("%s: record %d is stored %d times, want at most %d", p.topic, number, n, maxCopies)
+	for number, epochs := range copies {
+		stored += len(epochs)
+		if len(epochs) > maxCopies {
+			s.t.Errorf("%s: record %d is stored %d times, want at most %d", p.topic, number, len(epochs), maxCopies)
+		} else if p.idempotent && len(epochs) == 2 && epochs[1] <= epochs[0] {
+			s.t.Errorf("%s: record %d is stored in the epochs %v, want the retry only in a later one", p.topic, number, epochs)
 		}
 	}
 	for _, number := range p.reported(sendSuccess) {
-		if copies[number] == 0 {
+		if len(copies[number]) == 0 {
 			s.t.Errorf("%s: the acknowledged record %d is missing", p.topic, number)
 		}
 	}
 	for _, number := range rejected {
-		if copies[number] > 0 {
+		if len(copies[number]) > 0 {
 			s.t.Errorf("%s: record %d is stored, although it was sent and given up during the outage", p.topic, number)
 		}
 	}
 	s.t.Logf("%s: %d acknowledged, %d failed, %d stored, %d distinct", p.topic, len(p.reported(sendSuccess)), len(p.reported(sendError)), stored, len(copies))
 }
 
-// countValues returns how often each number is in a topic of one partition.
-func (s *scenario) countValues(topic string) map[int]int {
-	copies := map[int]int{}
+// producerEpochs returns the epoch of each copy of each number in a topic of one partition.
+func (s *scenario) producerEpochs(topic string) map[int][]int16 {
+	copies := map[int][]int16{}
 	for _, r := range s.readTopic(topic) {
 		number, err := strconv.Atoi(string(r.Value))
 		s.must(err)
-		copies[number]++
+		copies[number] = append(copies[number], r.ProducerEpoch)
 	}
 	return copies
 }
