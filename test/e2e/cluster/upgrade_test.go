@@ -277,7 +277,11 @@ func (u *upgrade) listStores() (lines []string) {
 	}
 	for object := range u.MinIO.Client.ListObjects(ctx, u.MinIO.Bucket, minio.ListObjectsOptions{Recursive: true}) {
 		u.must(object.Err)
-		lines = append(lines, fmt.Sprintf("object %s %s", object.Key, object.ETag))
+		// A store may still finish the upload of a heartbeat that a broker cancelled when it stopped.
+		// The key in etcd shows whether the heartbeat has advanced.
+		if !strings.HasPrefix(object.Key, u.Prefix+"/beat/") {
+			lines = append(lines, fmt.Sprintf("object %s %s", object.Key, object.ETag))
+		}
 	}
 	return lines
 }
