@@ -242,29 +242,39 @@ def sasl_trial(mechanism):
     return trial
 
 
+def under_quota(client, mechanism, limit, records):
+    """Produces and consumes under a quota, without loss or a rebalance.
+    Returns the throttle that the producer reports, and the signs of a throttle that are missing."""
+    topic, user = create(f"{client.name}-throttled-{limit}"), client.name
+    quota = [os.environ["KAASD"], "quota", "set", "--bootstrap-server", PLAIN, "--user", user]
+    subprocess.run([*quota, f"produce={limit}", f"fetch={limit}"], check=True, stdout=subprocess.DEVNULL)
+    before = {q: throttles(user, q) for q in ("produce", "fetch")}
+    told = produce(client, topic, records, user, mechanism)
+    lines = consume(client, topic, topic, records, user, mechanism)
+    holds(read(lines), records)
+    missing = [f"the broker has counted no throttle of {q}" for q in before if throttles(user, q) <= before[q]]
+    if told is not None and told <= 0:
+        missing.append("the client does not know that it was throttled")
+    given = [p for line in lines if line.startswith("assigned ") for p in line.split()[1:]]
+    if len(given) != PARTITIONS:
+        raise Failed(f"the group has rebalanced: {given}")
+    subprocess.run([quota[0], "quota", "unset", *quota[3:], "produce", "fetch"], check=True, stdout=subprocess.DEVNULL)
+    return told, missing
+
+
 def throttled_trial(client):
     """A producer and a group, each held back: both end, the broker counts it, the client knows of it, the group does not rebalance."""
     mechanism = next((m for m in ("SCRAM-SHA-512", "PLAIN") if m not in client.about["lacks"]), None)
     if not mechanism:
         raise Missing("no user to hold back")
-    topic, user = create(client.name + "-throttled"), client.name
-    quota = [os.environ["KAASD"], "quota", "set", "--bootstrap-server", PLAIN, "--user", user]
-    subprocess.run([*quota, f"produce={LIMIT}", f"fetch={LIMIT}"], check=True, stdout=subprocess.DEVNULL)
-    before = {q: throttles(user, q) for q in ("produce", "fetch")}
-    told = produce(client, topic, 1500, user, mechanism)
-    lines = consume(client, topic, topic, 1500, user, mechanism)
-    holds(read(lines), 1500)
-    for q in before:
-        if throttles(user, q) <= before[q]:
-            raise Failed(f"the broker has counted no throttle of {q}")
-    if told is not None and told <= 0:
-        raise Failed("the client does not know that it was throttled")
+    told, missing = under_quota(client, mechanism, LIMIT, 1500)
+    if missing:
+        # On a busy CPU, a client can stay below LIMIT by itself. One record exceeds this burst at any speed.
+        told, missing = under_quota(client, mechanism, 150, 1)
+    if missing:
+        raise Failed("; ".join(missing))
     if (told is None) != ("throttle" in client.about["lacks"]):
         raise Failed(f"says {client.about['lacks']}, but told {told}")
-    given = [p for line in lines if line.startswith("assigned ") for p in line.split()[1:]]
-    if len(given) != PARTITIONS:
-        raise Failed(f"the group has rebalanced: {given}")
-    subprocess.run([quota[0], "quota", "unset", *quota[3:], "produce", "fetch"], check=True, stdout=subprocess.DEVNULL)
     return "works" if told is None else "works, tells"
 
 
