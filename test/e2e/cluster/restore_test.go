@@ -57,6 +57,10 @@ func (s *scenario) awaitHeartbeats() {
 	}
 }
 
+// isChecksumProbe reports whether name is the temporary object that every start uploads and deletes.
+// A store that ignores a checksum accepts it, so an earlier broker can have left it behind.
+func isChecksumProbe(name string) bool { return strings.HasSuffix(name, "/probe/checksum") }
+
 // recoverFromOldSnapshot restores etcd under the running brokers, and follows their advice.
 func recoverFromOldSnapshot(s *scenario) {
 	before := s.awaitLeaders(s.Nodes)
@@ -64,9 +68,9 @@ func recoverFromOldSnapshot(s *scenario) {
 	s.awaitHeartbeats()
 	s.Etcd.Restore(s.t, snapshot, bumpRevision...)
 	s.awaitExit(etcdBehind)
-	objects := s.objects("")
+	objects := slices.DeleteFunc(s.objects(""), isChecksumProbe)
 	s.wantStartError(etcdBehind)
-	if got := s.objects(""); !slices.Equal(got, objects) {
+	if got := slices.DeleteFunc(s.objects(""), isChecksumProbe); !slices.Equal(got, objects) {
 		s.t.Errorf("got the objects %q, want %q", got, objects)
 	}
 	s.wipeEtcd()

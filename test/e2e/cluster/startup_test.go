@@ -52,7 +52,9 @@ func (s *scenario) storeContents(etcds ...*harness.Etcd) (contents []string) {
 		contents = append(contents, bucket.Name)
 		for o := range s.MinIO.Client.ListObjects(ctx, bucket.Name, minio.ListObjectsOptions{Recursive: true}) {
 			s.must(o.Err)
-			contents = append(contents, fmt.Sprintln(o.Key, o.LastModified))
+			if !isChecksumProbe(o.Key) {
+				contents = append(contents, fmt.Sprintln(o.Key, o.LastModified))
+			}
 		}
 	}
 	for _, etcd := range etcds {

@@ -279,7 +279,7 @@ func (u *upgrade) listStores() (lines []string) {
 		u.must(object.Err)
 		// A store may still finish the upload of a heartbeat that a broker cancelled when it stopped.
 		// The key in etcd shows whether the heartbeat has advanced.
-		if !strings.HasPrefix(object.Key, u.Prefix+"/beat/") {
+		if !strings.HasPrefix(object.Key, u.Prefix+"/beat/") && !isChecksumProbe(object.Key) {
 			lines = append(lines, fmt.Sprintf("object %s %s", object.Key, object.ETag))
 		}
 	}
