@@ -4,10 +4,13 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kaasd/test/harness"
@@ -31,6 +34,31 @@ func (s *scenario) awaitCopies(nodes ...*harness.Node) {
 		}
 		return nil
 	})
+}
+
+// probeOnlyInEtcd refuses a broker's uploads from now on, and returns the value of a record
+// in probeTopic that it has acknowledged nevertheless.
+func (s *scenario) probeOnlyInEtcd(n *harness.Node) string {
+	s.t.Helper()
+	p, value := s.probeOn(n), ""
+	s.eventually(func() error {
+		value = fmt.Sprint("only in etcd ", s.rand.Uint64())
+		allowUploads := refuseRequests(isRecordUpload, n)
+		err := p.produce(value, time.Second)
+		if err != nil { // it got no copy, and waits for the bucket
+			allowUploads()
+			err = errors.Join(err, p.produce(tooLargeToCopy(value), harness.Timeout))
+		}
+		return err
+	})
+	return value
+}
+
+func (s *scenario) wantProbeRecord(value string) {
+	s.t.Helper()
+	if !slices.ContainsFunc(s.readTopic(probeTopic), func(r *kgo.Record) bool { return string(r.Value) == value }) {
+		s.t.Fatalf("the acknowledged record %q is lost", value)
+	}
 }
 
 func (s *scenario) copiedBytes(n *harness.Node) float64 {

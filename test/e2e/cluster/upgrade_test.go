@@ -213,12 +213,25 @@ func (u *upgrade) restart(binary string, nodes ...*harness.Node) {
 	}
 }
 
-// killAllBut lets the survivor take over logs from the WAL of the other release.
+// killAllBut lets the survivor take over logs from the WAL and the copies of the other release.
 func (u *upgrade) killAllBut(survivor *harness.Node) {
-	for _, n := range u.except(survivor) {
+	victims := u.except(survivor)
+	var copied []string
+	if u.hasFastCommits() {
+		for _, n := range victims {
+			copied = append(copied, u.probeOnlyInEtcd(n))
+		}
+	}
+	for _, n := range victims {
 		n.Kill()
 	}
 	u.awaitServing([]*harness.Node{survivor})
+	for _, value := range copied {
+		u.wantProbeRecord(value)
+	}
+	for _, n := range victims {
+		n.Store.Intercept(nil)
+	}
 	u.must(u.Start())
 }
 
