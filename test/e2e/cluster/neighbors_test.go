@@ -56,6 +56,15 @@ type neighborsPlan struct {
 // Only the soak checks the times. NEIGHBORS_LINK sets its MB/s, and with them the load. The
 // default of 10 takes one and a half cores and about 25 GB of disk. Do not lower it: at 5, even
 // 0.7.0 meets the targets. NEIGHBORS_MINUTES sets the length of each run.
+//
+// A timed run takes the p99 of shop's acknowledgements in each ten seconds outside the restart.
+// It fails if a p99 or a read of old records reaches 1 s. With fast commits, 95% of the p99s must
+// also be below 100 ms.
+//
+// A busy host can make a run miss these targets. On a virtual machine, a period does not count if
+// the host took a fifth of the CPU time in it or in the one before. The test fails if more than a
+// quarter of the periods do not count. Each period's line in the log has the stolen CPU time,
+// MinIO's slowest write and the use of the links.
 func TestQuietTeamBesideNeighbors(t *testing.T) {
 	if !soak.On {
 		t.Parallel()
