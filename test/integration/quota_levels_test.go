@@ -110,6 +110,7 @@ type sharingCase struct {
 	name             string
 	entity           []message.AlterClientQuotasEntity
 	shared, separate [][2]string // user, client id
+	labels           [2]string   // of the bucket in the metrics
 }
 
 func TestBucketSharing(t *testing.T) {
@@ -119,14 +120,14 @@ func TestBucketSharing(t *testing.T) {
 	c1, c2 := [2]string{"alice", "c1"}, [2]string{"alice", "c2"}
 	bob1, bob2 := [2]string{"bob", "c1"}, [2]string{"bob", "c2"}
 	for _, c := range []sharingCase{
-		{"user+client-id", entityOf(user, client), [][2]string{c1}, [][2]string{c2, bob1}},
-		{"user+client-default", entityOf(user, anyClient), [][2]string{c1}, [][2]string{c2, bob1}},
-		{"user", entityOf(user), [][2]string{c1, c2}, [][2]string{bob1}},
-		{"user-default+client-id", entityOf(anyUser, client), [][2]string{c1}, [][2]string{c2, bob1}},
-		{"user-default+client-default", entityOf(anyUser, anyClient), [][2]string{c1}, [][2]string{c2, bob1, bob2}},
-		{"user-default", entityOf(anyUser), [][2]string{c1, c2}, [][2]string{bob1, bob2}},
-		{"client-id", entityOf(client), [][2]string{c1, bob1}, [][2]string{c2, bob2}},
-		{"client-default", entityOf(anyClient), [][2]string{c1, bob1}, [][2]string{c2, bob2}},
+		{"user+client-id", entityOf(user, client), [][2]string{c1}, [][2]string{c2, bob1}, c1},
+		{"user+client-default", entityOf(user, anyClient), [][2]string{c1}, [][2]string{c2, bob1}, c1},
+		{"user", entityOf(user), [][2]string{c1, c2}, [][2]string{bob1}, [2]string{"alice", ""}},
+		{"user-default+client-id", entityOf(anyUser, client), [][2]string{c1}, [][2]string{c2, bob1}, c1},
+		{"user-default+client-default", entityOf(anyUser, anyClient), [][2]string{c1}, [][2]string{c2, bob1, bob2}, c1},
+		{"user-default", entityOf(anyUser), [][2]string{c1, c2}, [][2]string{bob1, bob2}, [2]string{"alice", ""}},
+		{"client-id", entityOf(client), [][2]string{c1, bob1}, [][2]string{c2, bob2}, [2]string{"", "c1"}},
+		{"client-default", entityOf(anyClient), [][2]string{c1, bob1}, [][2]string{c2, bob2}, [2]string{"", "c1"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b, _ := startWithCredentials(t, fileQuota(""), kafkaModel)
@@ -150,6 +151,12 @@ func TestBucketSharing(t *testing.T) {
 					t.Errorf("%v: throttle = %v, want 0", identity, got)
 				}
 			}
+			const throttles = "kaasd_quota_entity_throttled_requests_total"
+			metrics := scrape(t, b)
+			want := float64(1 + len(c.shared))
+			expectEqual(t, "all throttles", metrics.sum(throttles), want)
+			expectEqual(t, "throttles of the bucket", metrics.sum(throttles, "quota", "produce", "user", c.labels[0], "client_id", c.labels[1]), want)
+			expectEqual(t, "throttles of the level", metrics.sum("kaasd_quota_checks_total", "quota", "produce", "level", c.name, "outcome", "throttled"), want)
 		})
 	}
 }
