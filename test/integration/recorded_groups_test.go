@@ -3,10 +3,23 @@ package integration
 import (
 	"reflect"
 	"slices"
+	"strconv"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
+
+// longestSessionMs is the default of group.max.session.timeout.ms. The fixtures send no heartbeats.
+const longestSessionMs = 1_800_000
+
+// longestSessions gives the same session to the groups for which the broker chooses it.
+func longestSessions(c *broker.Config) {
+	for _, groupType := range []string{"consumer", "share"} {
+		c.Properties["group."+groupType+".max.session.timeout.ms"] = strconv.Itoa(longestSessionMs)
+		c.Properties["group."+groupType+".session.timeout.ms"] = strconv.Itoa(longestSessionMs)
+	}
+}
 
 // memberFixture is a group member that a recorded exchange requires.
 type memberFixture struct {
@@ -31,7 +44,7 @@ func (s *replayFixture) join(m memberFixture) membership {
 		m.protocols = []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("x")}}
 	}
 	p := dial(s.t, s.b.Plain)
-	req := &message.JoinGroupRequest{GroupID: m.group, SessionTimeoutMs: 30_000, RebalanceTimeoutMs: 30_000, GroupInstanceID: m.instance,
+	req := &message.JoinGroupRequest{GroupID: m.group, SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: longestSessionMs, GroupInstanceID: m.instance,
 		ProtocolType: m.protocolType, Protocols: m.protocols}
 	resp := call[message.JoinGroupResponse](p, 9, req)
 	if resp.ErrorCode == kafka.MemberIDRequired {
@@ -130,7 +143,7 @@ func (s *replayFixture) joinConsumer(group string, m message.ConsumerGroupDescri
 // startRebalance joins a second member, which leaves the group in PreparingRebalance.
 func (s *replayFixture) startRebalance(group string) {
 	p := dial(s.t, s.b.Plain)
-	p.send(3, &message.JoinGroupRequest{GroupID: group, SessionTimeoutMs: 30_000, RebalanceTimeoutMs: 30_000, ProtocolType: "consumer",
+	p.send(3, &message.JoinGroupRequest{GroupID: group, SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: longestSessionMs, ProtocolType: "consumer",
 		Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("x")}}})
 	eventually(s.t, "the group is rebalancing", func() bool {
 		return call[message.DescribeGroupsResponse](s.admin, 5, &message.DescribeGroupsRequest{Groups: []string{group}}).Groups[0].GroupState == "PreparingRebalance"

@@ -115,7 +115,7 @@ func (r *exchange) replay(t *testing.T, byID map[string]*exchange) string {
 	if key == kafka.KeyDescribeLogDirs {
 		dataDir = withTempDataDir(t) // in-memory storage reports no volume size
 	}
-	b := brokertest.Start(t, dataDir, kafkaModel, noRebalanceDelay, withTokenKey("key"), withCredentials(t, recordedUsers), func(c *broker.Config) {
+	b := brokertest.Start(t, dataDir, kafkaModel, noRebalanceDelay, longestSessions, withTokenKey("key"), withCredentials(t, recordedUsers), func(c *broker.Config) {
 		acceptAnyTimestamp(c)
 		c.Access.Enabled, c.Access.AllowEveryoneIfNoACL, c.Access.SuperUsers = true, true, []string{"User:admin", anonymousUser}
 	})

@@ -142,7 +142,13 @@ func (b *brokerProbe) round() {
 	for _, n := range b.nodes {
 		b.readRoutes(n.http)
 	}
-	b.runAll(usageCommands)
+	// The commands omit a rate of zero, and on a busy machine the traffic above is long past.
+	for line := range strings.Lines(strings.TrimSpace(usageCommands)) {
+		for _, n := range b.nodes {
+			b.sendObservedTraffic(n)
+		}
+		b.runAll(line)
+	}
 }
 
 // sendTraffic reads no responses, because the broker may delay them.
@@ -168,6 +174,17 @@ func (b *brokerProbe) sendTraffic(n *node) {
 	}
 	connect("creator").send(7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{{Name: "created", NumPartitions: 1, ReplicationFactor: 1}}})
 	connect("described").flexibleVersions()
+}
+
+// sendObservedTraffic exceeds the limit that is only observed.
+func (b *brokerProbe) sendObservedTraffic(n *node) {
+	p := dial(b.t, n.plain)
+	p.clientID = "observed-1"
+	for index := range int32(busyPartitions) {
+		produce := produceRequest("busy", 1, batch(20_000))
+		produce.TopicData[0].PartitionData[0].Index = index
+		p.send(9, produce)
+	}
 }
 
 var probeParameters = map[string]string{

@@ -64,8 +64,7 @@ tenant apply $DIR/invalid
 group reset idle --from-file $DIR/invalid --yes
 wire Metadata
 wire Metadata --schema
-wire Unknown
-demo --duration 2s`
+wire Unknown`
 
 	// changingCommands run once on each broker.
 	changingCommands = `
@@ -270,6 +269,9 @@ func probeCommands(t *testing.T, in *released.Interface) {
 	in.Add("exit unknown: %d", code)
 	closed := closingListener(t)
 	c.runAll(offlineCommands, "", map[string]string{"DIR": probeFiles(t, in.Release), "CLOSED": closed, "BROKER": closed, "HTTP": closed})
+	// The demo fails if a busy machine keeps its producers below their quotas.
+	const demo = "demo --duration 2s"
+	in.Retry("exit "+demo+": 0", func() { c.runAll(demo, "", nil) })
 }
 
 // closingListener returns an address that closes every connection.

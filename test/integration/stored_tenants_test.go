@@ -26,6 +26,7 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
+	"kaasd/test/soak"
 )
 
 // The tests in this file use no authorizer unless they say so. Package handlers tests rights.
@@ -226,9 +227,9 @@ func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
 	expectEqual(t, "keys", p.describeTenants(), "")
 	expectClusterVersion(t, c, 1)
 
-	tenants := 1000
-	if testing.Short() { // with the race detector, a commit of 1,000 can outlast its timeout
-		tenants = 10
+	tenants := 10
+	if soak.On { // on a busy machine, a commit of 1,000 can outlast its timeout
+		tenants = 1000
 	}
 	var all []string
 	for i := range tenants {

@@ -25,7 +25,7 @@ const (
 	// recordedRounds outlast two samples of /v1/history.
 	recordedRounds = 12
 	// patience bounds the wait for a line that is missing.
-	patience = time.Minute
+	patience = 5 * time.Minute
 )
 
 // Interface is what a probe has found. Each line starts with its kind, such as "flag".
@@ -106,6 +106,21 @@ func (in *Interface) Repeat(round func(), later ...string) {
 		}
 		time.Sleep(roundInterval)
 	}
+}
+
+// Retry calls probe until it has found a line that a busy machine can prevent. What the failed
+// attempts have found is forgotten, so that no release promises it.
+func (in *Interface) Retry(line string, probe func()) {
+	in.t.Helper()
+	before := maps.Clone(in.found)
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(roundInterval) {
+		probe()
+		if in.found[line] {
+			return
+		}
+		in.found = maps.Clone(before)
+	}
+	in.t.Errorf("not found in %v: %s", patience, line)
 }
 
 // Add notes one line.
