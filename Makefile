@@ -24,7 +24,7 @@ UNIT      = $(filter-out $(HEAVY),$(filter kaasd/internal kaasd/internal/% kaasd
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build demo tools version test integration race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
+.PHONY: build demo tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
@@ -32,6 +32,10 @@ version: ; @echo $(VERSION)
 # The slowest packages start first.
 test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers $(UNIT)
 integration: ; $(GO) test $(QUICK) -timeout 30m kaasd/test/integration kaasd/internal/cli $(filter-out $(UNIT),$(PACKAGES))
+smoke:  build
+	scripts/install.sh smoke && scripts/clients/build.sh
+	VERSIONS=4.4.0 PROBE_SECONDS=0 scripts/kafka-configs.sh
+	scripts/smoke.sh --only java-4.4,librdkafka
 race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s

@@ -124,11 +124,7 @@ func TestPagesThatReleasesCiteExist(t *testing.T) {
 }
 
 func TestEveryEndToEndSuiteIsDescribed(t *testing.T) {
-	list := regexp.MustCompile(`\$\{SUITES:-([^}]+)\}`).FindStringSubmatch(readText(t, "scripts/e2e.sh"))
-	if list == nil {
-		t.Fatal("found no suites in scripts/e2e.sh")
-	}
-	want := strings.Fields(list[1])
+	want := suitesOfFullRun(t)
 
 	_, section, _ := strings.Cut(readText(t, "docs/internals/testing.md"), "\n## End-to-end suites\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -140,6 +136,6 @@ func TestEveryEndToEndSuiteIsDescribed(t *testing.T) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
-		t.Errorf("docs/internals/testing.md describes the suites\n%v, but scripts/e2e.sh runs\n%v", got, want)
+		t.Errorf("docs/internals/testing.md describes the suites\n%v, but .ci/full runs\n%v", got, want)
 	}
 }

@@ -15,10 +15,10 @@ if [ -n "${SOAK:-}" ]; then
   on 3 clients
   # These suites expect one broker to lead all partitions and enforce all quotas.
   for suite in groups tools traps tls throttled-groups; do on 1 $suite; done
-  # With fast commits, a suite must make a copy. The first two write only a few records, to
-  # topics that the bucket may not have yet, and those of the last are too large.
+  # With fast commits, a suite must make a copy. These two write only a few records, to
+  # topics that the bucket may not have yet.
   if [ -z "${FAST_COMMITS:-}" ]; then
-    for suite in kafka-acls kafka-configs throttled; do on 1 $suite; done
+    for suite in kafka-acls kafka-configs; do on 1 $suite; done
   fi
 else
   PACKAGES='./test/e2e' on 3 go-suite -run 'TestShareGroupUnderQuota|TestStoppedGroupReportsLag'

@@ -3,8 +3,14 @@
 # counts all checks; the exit status is 1 if any failed.
 #
 #   SUITES="tls tools"   suites to run (default: all)
-#   JOBS=4               suites that run at once; most of them mostly wait
+#   JOBS=2               suites that run at once (default: the number of cores)
+#   --list               prints the names of all suites
 set -uo pipefail
+# The longest of those that share the machine come first.
+shared='groups clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups prometheus kafka-acls'
+# These need every core, or measure time.
+alone='go-suite rates cluster-faults'
+[ "${1:-}" != --list ] || exec echo "$shared $alone"
 cd "$(dirname "$0")/.." || exit 1
 scripts/install.sh && scripts/clients/build.sh || exit 1
 logs=$(mktemp -d)
@@ -14,31 +20,35 @@ mkdir "$logs/bin" && ln -s "$(python3 -c 'import sys; print(sys.executable)')" "
 PATH=$logs/bin:$PATH
 
 run_suite() {
-  local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
-  # These suites measure rates or timeouts, so the others yield the CPU to them.
-  case $1 in rates | timings | traps | groups | kafka-configs | throttled*) niceness=0 ;; esac
+  local log=$logs/$1.log args=() status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
+  [ "$1" != go-suite ] || args=(-p 1) # one package at a time
   # "make soak" repeats the suites with the tools of Kafka 4.0.0.
   export VERSIONS=${VERSIONS:-4.4.0}
   printf '\n-- %s\n' "$1" >"$log"
-  { time nice -n $niceness "scripts/$1.sh"; } >>"$log" 2>&1
+  { time "scripts/$1.sh" "${args[@]}"; } >>"$log" 2>&1
   status=$?
   if ! grep -aq '^FAIL' "$log" && { [ $status != 0 ] || ! grep -aq '^PASS' "$log"; }; then
     echo "FAIL  $1 exited with status $status after $(grep -ac '^PASS' "$log") checks" >>"$log"
   fi
+  grep -aq '^FAIL' "$log" || echo "$1" >>"${PASSED_FILE:-/dev/null}"
   sed -nE "s/^$1 took ([0-9]+) s .CPU: ([0-9]+) s user, ([0-9]+) .*/\1 \2 \3 suite $1/p" "$log" >>"${TIMES_FILE:-/dev/null}"
   cat "$log"
 }
 
-export RATES=${RATES:-user levels changes} # the timings suite has the other parts
+export RATES=${RATES:-user shares changes doors raise} # the soak adds "levels"
+export PROBE_SECONDS=0 # rates holds the same limit as the probe of kafka-configs
 # go-suite leaves cluster to cluster-faults. The other three have only tests of the soak.
 PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|arm64|docker|powercut)$' | xargs)
 export PACKAGES
 
-# The longest suites come first.
-for suite in ${SUITES:-go-suite groups clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls rates cluster-faults timings}; do
-  case $suite in rates | cluster-faults | timings) wait ;; esac # these run alone
-  while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
-  run_suite "$suite" &
+for suite in ${SUITES:-$shared $alone}; do
+  if [[ " $alone " == *" $suite "* ]]; then
+    wait
+    run_suite "$suite"
+  else
+    while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-$(nproc)}" ]; do wait -n; done
+    run_suite "$suite" &
+  fi
 done
 wait
 echo

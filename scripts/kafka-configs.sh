@@ -9,7 +9,7 @@
 #   scripts/kafka-configs.sh    the scenarios with each version of the tool, and the live probe
 #   VERSIONS="4.0.0 4.4.0"      versions of Apache Kafka's tools
 #   SCENARIOS=no                the probe alone
-#   PROBE_SECONDS=20            how long the probe produces
+#   PROBE_SECONDS=20            how long the probe produces; 0 skips the measurement of its rate
 . "$(dirname "$0")/lib.sh"
 
 cat >"$work/credentials.json" <<'X'
@@ -125,7 +125,7 @@ probe() {
   single_node || connections=32 # requests wait for uploads, so the limit needs more in flight
   start_broker --credentials-file "$work/credentials.json"
   configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
-  hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \
+  [ "${PROBE_SECONDS:-}" = 0 ] || hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \
     --mechanism PLAIN --mode produce --topic probe --connections $connections --limit $limit
   configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # each record exceeds the burst
   for version in $kafka_versions; do

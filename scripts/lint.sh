@@ -56,7 +56,7 @@ go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 wait $fetching
 PATH=$cache/lint-python/bin:$cache/lint-node/node_modules/.bin:$PATH
 
-check '*.sh' shellcheck -x -P SCRIPTDIR
+check '*.sh .ci/run .ci/full .ci/check-passed' shellcheck -x -P SCRIPTDIR
 check '.github/workflows' go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 check '*.py' ruff check --quiet --no-cache
 check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"

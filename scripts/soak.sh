@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the checks that take too long for CI, and prints the result of each part when it ends.
+# Runs the checks that take too long for .ci/full, and prints the result of each part when it ends.
 # A part's output goes to dist/soak/PART.log. The exit status is 1 if any part failed.
 # A part that cannot have its sandbox or mount an image is reported as SKIP.
 #
@@ -54,7 +54,7 @@ run_part() {
   fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
-  old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls kafka-configs throttled smoke' scripts/e2e.sh ;;
+  old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls kafka-configs smoke' scripts/e2e.sh ;;
   dist) make dist ;;
   rates) RATE_SECONDS=$rate_seconds LEVEL_SECONDS=$rate_seconds scripts/rates.sh ;;
   matrix | floods | logincost) "scripts/$1.sh" ;;

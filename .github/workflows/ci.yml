@@ -8,17 +8,24 @@ permissions:
   contents: read
 jobs:
   # Each step of .ci/run is a job.
+  check-passed:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: .ci/check-passed
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        step: [lint, test, integration, race, e2e]
+        step: [lint, test, integration, smoke]
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade tests build earlier releases from their commits
           persist-credentials: false
       - uses: actions/setup-go@v6
         id: go
@@ -28,9 +35,7 @@ jobs:
           cache: false # its key is the same for all jobs, which compile with different flags
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11" # the oldest librdkafka client has no wheel for later versions
-      - uses: mamba-org/setup-micromamba@v2
-        if: matrix.step == 'e2e'
+          python-version: "3.11"
       - name: Cache Go's modules and compiled packages
         uses: actions/cache@v4
         with:
@@ -39,20 +44,14 @@ jobs:
             ~/.cache/go-build
           key: go-${{ matrix.step }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum') }}
       # The scripts install a tool again if its inputs have changed, so an outdated cache only costs time.
-      - name: Cache the linters, clients and servers
-        if: matrix.step == 'lint' || matrix.step == 'e2e'
+      - name: Cache the linters and clients
+        if: matrix.step == 'lint' || matrix.step == 'smoke'
         uses: actions/cache@v4
         with:
           path: ~/.cache/kaasd/downloads
           key: >-
-            tools-${{ matrix.step }}-${{ hashFiles('scripts/install*.sh', 'scripts/lint.sh', 'scripts/lint/*', 'scripts/etcd/*',
-            'scripts/tools/download.sh', 'scripts/**/*.txt', '**/pom.xml', '**/package.json', 'test/harness/release.go') }}
-      - run: scripts/install.sh system
-      # The image tests run Podman as root, and HOME keeps the caches in place. Git trusts the checkout because sudo sets SUDO_UID.
-      - name: make ${{ matrix.step }}
-        env:
-          STEP: ${{ matrix.step }}
-        run: |
-          sudo env "PATH=$PATH" "HOME=$HOME" make "$STEP"
-      - name: Let the runner's user save the caches
-        run: sudo chown -R "$(id -u)" ~/go ~/.cache
+            tools-${{ matrix.step }}-${{ hashFiles('scripts/install*.sh', 'scripts/lint.sh', 'scripts/lint/*',
+            'scripts/tools/download.sh', 'scripts/**/*.txt', '**/pom.xml', '**/package.json') }}
+      - run: scripts/install.sh smoke
+        if: matrix.step == 'lint'
+      - run: make ${{ matrix.step }}

@@ -19,6 +19,8 @@ jobs:
           check-latest: true
       - name: Check that the tag names the version of the source
         run: test "$GITHUB_REF_NAME" = "v$(make -s version)"
+      - name: Check that the full run has passed on this code
+        run: .ci/check-passed --release
       - run: make dist
       - uses: actions/upload-artifact@v4
         with:
