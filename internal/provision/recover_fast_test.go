@@ -143,3 +143,28 @@ func TestRecoverKeepsNoRecordInPlaceOfAnAcknowledgedOne(t *testing.T) {
 		equal(t, "records", f.recover(), []string{"first", "acknowledged"})
 	})
 }
+
+func TestRecoveryWithTotalRetentionWarnsOnlyAfterFastCommits(t *testing.T) {
+	for _, versions := range [][]int{{5}, {4, 5}, {5, 4}} {
+		synctest.Test(t, func(t *testing.T) {
+			store, bucket := kvtest.NewMemory(), objecttest.NewMemory()
+			id, err := registry.Open(t.Context(), store, bucket, "", 1)
+			must(t, err)
+			keys := map[string]string{"users": "shop", "prefix": "shop.", "total_retention": "1GiB"}
+			_, err = openMetadata(t, store, bucket).Commit(t.Context(), metadata.TenantSet{Name: "shop", Configs: keys})
+			must(t, err)
+			for _, version := range versions {
+				must(t, registry.RaiseVersion(t.Context(), store, bucket, id, version))
+			}
+			want := slices.Contains(versions, registry.FastCommitVersion)
+			for range 2 { // the second recovery reads what the first has written
+				report, err := Recover(t.Context(), Options{KV: kvtest.NewMemory(), Bucket: bucket})
+				must(t, err)
+				equal(t, "the recovery warns of fast commits", slices.Contains(report.Warnings, fastCommitWarning), want)
+				id, err = registry.ReadBucketIdentity(t.Context(), bucket)
+				must(t, err)
+				equal(t, "version after the recovery", id.Version, 5)
+			}
+		})
+	}
+}

@@ -111,7 +111,8 @@ func (r *run) finish(ctx context.Context, more ...metadata.Change) error {
 		return err
 	}
 	identity := r.job.Identity
-	identity.Version = max(registry.VersionFor(r.image.Format()), r.minVersion)
+	identity.Version = 0 // the old cluster may have needed a higher one
+	identity = identity.Raised(r.minVersion).Raised(registry.VersionFor(r.image.Format()))
 	return registry.Publish(ctx, r.o.KV, r.o.Bucket, identity)
 }
 

@@ -17,6 +17,8 @@ const (
 	// Format4 adds the tenant keys restricted, protected and self_service, and what was
 	// last applied from tenants.file.
 	Format4 Format = 4
+	// Format5 adds the tenant key total_retention.
+	Format5 Format = 5
 )
 
 // ClusterCacheDir is the subdirectory of data.dir that a broker uses in cluster mode.

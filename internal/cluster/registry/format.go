@@ -11,10 +11,10 @@ import (
 const (
 	formatVersion = 1
 	// MaxVersion is the highest version of a cluster that this release can serve.
-	MaxVersion = 4
+	MaxVersion = 5
 
 	// FastCommitVersion is the version of a cluster that has turned on fast commits. Unlike the
-	// lower ones, it belongs to no data format.
+	// others, it belongs to no data format, and a higher one does not imply it; see UsedFastCommits.
 	FastCommitVersion = 4
 )
 

@@ -30,9 +30,11 @@ type Identity struct {
 	FirstEpoch int32 `json:"first_epoch"`
 	// Token distinguishes clusters that were given the same ID.
 	Token string `json:"token"`
-	// Version is stored as the version of the value. It is the only field that changes;
+	// Version is stored as the version of the value. Only it and NoFastCommits change;
 	// see RaiseVersion.
 	Version int `json:"-"`
+	// NoFastCommits is set while a cluster is above FastCommitVersion without having turned them on.
+	NoFastCommits bool `json:"no_fast_commits,omitempty"`
 }
 
 // NewIdentity returns the identity of a new cluster. An empty id selects a random one.
@@ -129,8 +131,11 @@ func Publish(ctx context.Context, store kv.Store, bucket object.Bucket, id Ident
 	return err
 }
 
-// equal ignores Version.
-func (id Identity) equal(other Identity) bool { return bytes.Equal(encode(id), encode(other)) }
+// equal ignores the fields that change.
+func (id Identity) equal(other Identity) bool {
+	other.NoFastCommits = id.NoFastCommits
+	return bytes.Equal(encode(id), encode(other))
+}
 
 func writeObject(ctx context.Context, bucket object.Bucket, id Identity) error {
 	if err := object.Write(ctx, bucket, identityName, id.object()); err != nil {

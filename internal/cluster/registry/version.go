@@ -14,13 +14,35 @@ import (
 func VersionFor(f storage.Format) int { return versionByFormat[f] }
 
 // versionByFormat needs a row for each new format, with a version above FastCommitVersion.
-var versionByFormat = [...]int{1, storage.Format1: 1, storage.Format2: 1, storage.Format3: 2, storage.Format4: 3}
+var versionByFormat = [...]int{
+	1, storage.Format1: 1, storage.Format2: 1, storage.Format3: 2, storage.Format4: 3, storage.Format5: 5,
+}
 
 // missingBefore says what a release lacks if it does not know a version.
 var missingBefore = [MaxVersion + 1]string{
 	2: "would ignore stored tenants, a stored broker total and quotas for a client ID prefix",
 	3: "cannot read the tenant keys restricted, protected and self_service, or tenants from tenants.file",
 	4: "would take over a partition without the records of its fast commits",
+	5: "cannot read the tenant key total_retention",
+}
+
+// UsedFastCommits reports whether the cluster has ever turned on fast commits.
+func (id Identity) UsedFastCommits() bool {
+	return id.Version >= FastCommitVersion && !id.NoFastCommits
+}
+
+// Raised returns the identity after the first use of what a version adds.
+func (id Identity) Raised(version int) Identity {
+	usedFastCommits := id.UsedFastCommits() || version == FastCommitVersion
+	id.Version = max(id.Version, version)
+	id.NoFastCommits = id.Version > FastCommitVersion && !usedFastCommits
+	return id
+}
+
+// isBehind reports whether other records a use that id does not.
+func (id Identity) isBehind(other Identity) bool {
+	lacksFastCommits := other.UsedFastCommits() && !id.UsedFastCommits()
+	return id.Version < other.Version || lacksFastCommits
 }
 
 // CheckVersion returns InvalidConfig if a broker cannot serve a version of the cluster.
@@ -39,8 +61,7 @@ func CheckVersion(brokers []*Broker, version int) error {
 // join nor recover the cluster. It fails with the error of CheckVersion while such a broker is
 // registered. Calls may race, and may be repeated after an error.
 func RaiseVersion(ctx context.Context, store kv.Store, bucket object.Bucket, id Identity, version int) error {
-	id.Version = version
-	if err := raiseKey(ctx, store, id); err != nil {
+	if err := raiseKey(ctx, store, id, version); err != nil {
 		return err
 	}
 	// A write can replace that of a concurrent call with a higher version. That call has
@@ -56,7 +77,7 @@ func RaiseVersion(ctx context.Context, store kv.Store, bucket object.Bucket, id 
 			return err
 		case !stored.equal(id) || !key.equal(id):
 			return ErrReplaced
-		case stored.Version >= key.Version:
+		case !stored.isBehind(key):
 			return nil
 		}
 		if err := writeObject(ctx, bucket, key); err != nil {
@@ -65,17 +86,21 @@ func RaiseVersion(ctx context.Context, store kv.Store, bucket object.Bucket, id 
 	}
 }
 
-func raiseKey(ctx context.Context, store kv.Store, id Identity) error {
+func raiseKey(ctx context.Context, store kv.Store, id Identity, version int) error {
 	for {
 		m, err := readMembers(ctx, store, id)
-		if err != nil || m.identity.Version >= id.Version {
+		if err != nil {
 			return err
 		}
-		if err := CheckVersion(m.brokers, id.Version); err != nil {
+		raised := m.identity.Raised(version)
+		if !m.identity.isBehind(raised) {
+			return nil
+		}
+		if err := CheckVersion(m.brokers, version); err != nil {
 			return err
 		}
 		// An older broker that registers now either fails these conditions or sees the new key.
-		r, err := store.Txn(ctx, kv.Txn{If: m.unchanged, Then: []kv.Op{kv.Put(identityName, id.value())}})
+		r, err := store.Txn(ctx, kv.Txn{If: m.unchanged, Then: []kv.Op{kv.Put(identityName, raised.value())}})
 		if err != nil {
 			return fmt.Errorf("write the cluster key to etcd: %w", err)
 		}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,4 +95,22 @@ func TestLateWriteDoesNotLowerTheVersion(t *testing.T) {
 	})
 	must(t, RaiseVersion(t.Context(), store, slow, id, 2))
 	expectVersions(t, store, bucket, "3")
+}
+
+func TestHigherVersionDoesNotImplyFastCommits(t *testing.T) {
+	for _, versions := range [][]int{{5}, {3, 5, 2}, {4, 5}, {5, 4}, {5, 4, 5, 3}} {
+		store, bucket, id := newCluster(t)
+		for _, version := range versions {
+			must(t, RaiseVersion(t.Context(), store, bucket, id, version))
+		}
+		expectVersions(t, store, bucket, "5")
+		key, keyErr := ReadIdentity(t.Context(), store)
+		stored, objectErr := ReadBucketIdentity(t.Context(), bucket)
+		must(t, errors.Join(keyErr, objectErr))
+		if want := slices.Contains(versions, FastCommitVersion); key.UsedFastCommits() != want || stored.UsedFastCommits() != want {
+			t.Errorf("after %v: got fast commits %t in etcd and %t in the bucket, want %t",
+				versions, key.UsedFastCommits(), stored.UsedFastCommits(), want)
+		}
+		registerRelease(t, store, id, 1, MaxVersion) // with the identity that it read at startup
+	}
 }

@@ -41,6 +41,8 @@ const (
 	KeyImports     = "imports"
 	KeySelfService = "self_service"
 
+	KeyTotalRetention = "total_retention"
+
 	// KeyStatus is read-only, and not among Keys. Its value is a Status.
 	KeyStatus = "status"
 	// KeyDeclared is read-only too. It lists the members in the credentials file and the settings.
@@ -125,6 +127,10 @@ var Keys = append([]Key{
 	{
 		Name: KeySelfService, Format: 4, IsBool: true, KeptIfOmitted: true, read: readSelfService,
 		Doc: "true lets the tenant's admins change restricted, protected and imports",
+	},
+	{
+		Name: KeyTotalRetention, Format: 5, read: readTotalRetention,
+		Doc: "size to keep of all the tenant's topics together; the largest lose their oldest records",
 	},
 }, limitKeys()...)
 

@@ -22,6 +22,7 @@ func TestKeysOfEachFormat(t *testing.T) {
 			max_storage max_partitions max_groups max_transactional_ids max_connections
 			broker.produce broker.fetch broker.mode`),
 		4: {"restricted", "protected", "imports", "self_service"},
+		5: {"total_retention"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

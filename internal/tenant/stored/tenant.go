@@ -21,6 +21,8 @@ type Tenant struct {
 	Protected   []string // topics without Prefix, which may end in "*"; see Protects
 	SelfService bool
 
+	TotalRetention int64 // in bytes; 0 is none
+
 	tenant.Limits
 	Configs map[string]string // normalized values, by the names in Keys
 	// FromFile holds the keys that were last applied from tenants.file. An Edit keeps them.

@@ -63,6 +63,10 @@ func TestSchemaAgreesWithParser(t *testing.T) {
 		fileOf("name: a, users: []"):     false,
 		fileOf("name: a, max_groups: 0"): false,
 		fileOf("name: a, burst: 10"):     false,
+
+		fileOf("name: a, total_retention: 100GiB"): true,
+		fileOf("name: a, total_retention: 100"):    false,
+		fileOf("name: a, total_retention: 7d"):     false,
 	} {
 		var value any
 		must(t, yaml.Unmarshal([]byte(text), &value))

@@ -20,6 +20,10 @@ func Typos(t *stored.Tenant, given map[string]string) (warnings []string) {
 	for _, key := range stored.Keys {
 		warnings = append(warnings, typosIn(t, key, &yaml.Node{Kind: yaml.ScalarNode, Value: given[key.Name]})...)
 	}
+	setsSize := given[stored.KeyTotalRetention] != "" || given[tenant.Storage.Key()] != ""
+	if warning := t.RetentionWarning(); warning != "" && setsSize {
+		warnings = append(warnings, warning)
+	}
 	return warnings
 }
 
@@ -30,6 +34,9 @@ func typosOfEntry(t *stored.Tenant, values map[string]*yaml.Node) (warnings []st
 				warnings = append(warnings, fmt.Sprintf("line %d: %s", value.Line, typo))
 			}
 		}
+	}
+	if warning := t.RetentionWarning(); warning != "" {
+		warnings = append(warnings, fmt.Sprintf("line %d: %s", values[stored.KeyTotalRetention].Line, warning))
 	}
 	return warnings
 }
@@ -43,6 +50,9 @@ func typosIn(t *stored.Tenant, key stored.Key, value *yaml.Node) (warnings []str
 		if limit.Name == key.Name && limit.IsNumber {
 			textfile.CheckNumber(value, warn)
 		}
+	}
+	if key.Name == stored.KeyTotalRetention {
+		textfile.CheckNumber(value, warn)
 	}
 	if !key.IsList {
 		return warnings
