@@ -25,6 +25,7 @@ const (
 // interval. If that fails, the previous credentials stay active.
 type credentialCache struct {
 	load     func() (credentials.Value, error)
+	remote   bool // load may call a service, with a timeout
 	mount    watch.Mount
 	interval time.Duration
 	log      *zap.Logger
@@ -37,7 +38,7 @@ type credentialCache struct {
 }
 
 func newCredentialCache(o Options, log *zap.Logger, valid prometheus.Gauge) (*credentialCache, error) {
-	c := &credentialCache{log: log, valid: valid, loaded: time.Now()}
+	c := &credentialCache{remote: o.Role, log: log, valid: valid, loaded: time.Now()}
 	if o.Role {
 		c.load, c.interval = roleLoader(o), roleReloadInterval
 	} else {
@@ -69,15 +70,26 @@ func roleLoader(o Options) func() (credentials.Value, error) {
 	}
 }
 
-// get waits for another request's reload only if the active credentials have expired.
+// get waits for a credential service, or for another request's reload, only if the active
+// credentials have expired.
 func (c *credentialCache) get() *credentials.Value {
-	if active := c.active.Load(); !active.Expiration.IsZero() && time.Now().After(active.Expiration) {
+	active := c.active.Load()
+	expired := !active.Expiration.IsZero() && time.Now().After(active.Expiration)
+	if expired {
 		c.mu.Lock()
 	} else if !c.mu.TryLock() {
 		return active
 	}
+	due := time.Since(c.loaded) >= c.interval
+	if due && c.remote && !expired {
+		go func() {
+			defer c.mu.Unlock()
+			c.reload()
+		}()
+		return active
+	}
 	defer c.mu.Unlock()
-	if time.Since(c.loaded) >= c.interval {
+	if due {
 		c.reload()
 	}
 	return c.active.Load()

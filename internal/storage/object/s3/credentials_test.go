@@ -4,7 +4,10 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -69,12 +72,11 @@ func TestCredentialsFileIsReloaded(t *testing.T) {
 	checkReload(t, b, "second", "t", 1)
 }
 
-func TestRoleCredentialsAreRenewed(t *testing.T) {
-	expired := func(key string) http.HandlerFunc {
-		return respond(200, `{"AccessKeyId": "`+key+`", "SecretAccessKey": "hunter2", "Token": "t", "Expiration": "2000-01-01T00:00:00Z"}`)
-	}
+// connectWithRole returns a bucket whose only credential service is a mock.
+func connectWithRole(t *testing.T, service http.HandlerFunc) *Bucket {
+	t.Helper()
 	o := serve(t, respond(200, emptyListing))
-	o.Role, o.roleEndpoint = true, serve(t, inOrder(expired("a"), inOrder(respond(500, ""), expired("b")))).Endpoint
+	o.Role, o.roleEndpoint = true, serve(t, service).Endpoint
 	// No inherited variable may point the test at a real credential service.
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
@@ -82,7 +84,41 @@ func TestRoleCredentialsAreRenewed(t *testing.T) {
 		}
 	}
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", o.roleEndpoint)
-	b := connect(t, o)
+	return connect(t, o)
+}
+
+func TestRoleCredentialsAreRenewed(t *testing.T) {
+	expired := func(key string) http.HandlerFunc {
+		return respond(200, `{"AccessKeyId": "`+key+`", "SecretAccessKey": "hunter2", "Token": "t", "Expiration": "2000-01-01T00:00:00Z"}`)
+	}
+	b := connectWithRole(t, inOrder(expired("a"), inOrder(respond(500, ""), expired("b"))))
 	checkReload(t, b, "a", "t", 0)
 	checkReload(t, b, "b", "t", 1)
+}
+
+func TestSlowRenewalDelaysOnlyRequestsWithExpiredKeys(t *testing.T) {
+	const renewalTime = 5 * time.Second
+	c := connectWithRole(t, respond(200, `{"AccessKeyId": "a", "SecretAccessKey": "s", "Expiration": "2100-01-01T00:00:00Z"}`)).credentials
+	synctest.Test(t, func(t *testing.T) {
+		var renewals atomic.Int32
+		c.loaded = time.Time{}
+		c.load = func() (credentials.Value, error) {
+			key := string('a' + renewals.Add(1))
+			time.Sleep(renewalTime)
+			return credentials.Value{AccessKeyID: key, Expiration: time.Now().Add(time.Hour)}, nil
+		}
+		want := func(key string, wait time.Duration) {
+			t.Helper()
+			start := time.Now()
+			if got := c.get().AccessKeyID; got != key || time.Since(start) != wait {
+				t.Errorf("got key %q after %v, want %q after %v", got, time.Since(start), key, wait)
+			}
+		}
+		want("a", 0)
+		want("a", 0) // starts no second renewal
+		time.Sleep(renewalTime + time.Second)
+		want("b", 0)
+		time.Sleep(time.Hour)
+		want("c", renewalTime)
+	})
 }
