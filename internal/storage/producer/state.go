@@ -126,6 +126,16 @@ func (p *State) Check(b record.Batch, o storage.AppendOptions) (dup Batch, isDup
 	return dup, false, p.checkTxn(e, b, o.Guard)
 }
 
+// LacksStart reports whether b would be its producer's first batch in the log, although its
+// sequence shows that the producer has sent earlier ones.
+func (p *State) LacksStart(b record.Batch) bool {
+	if b.ProducerID() < 0 || b.BaseSequence() <= 0 {
+		return false
+	}
+	e := p.byID[b.ProducerID()]
+	return e == nil || !e.written()
+}
+
 func (p *entry) checkEpoch(epoch int16) error {
 	if epoch < p.epoch {
 		return kafka.Errorf(kafka.InvalidProducerEpoch, "epoch %d of producer %d is older than %d", epoch, p.id, p.epoch)

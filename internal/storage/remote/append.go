@@ -42,8 +42,29 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 		return storage.Appended{}, errStalled
 	case err != nil:
 		return storage.Appended{}, err
+	case l.mayOvertakeFirstBatch(b) && !o.KeepOffsets: // the offsets order those batches
+		return storage.Appended{}, errFirstBatchMissing
 	}
 	return l.write(b, now, l.claimCopy(b, o)), nil
+}
+
+// firstBatchWait covers a response that the old leader holds for two seconds, and Java's longest
+// backoff. It is no longer, because it also delays a producer that the log has expired or evicted.
+const firstBatchWait = 3 * time.Second
+
+// OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal for librdkafka, and NOT_LEADER_OR_FOLLOWER makes
+// franz-go wait seconds for metadata.
+var errFirstBatchMissing = kafka.Errorf(kafka.NotEnoughReplicas, "the partition has just moved, and the producer's first batch must be retried first")
+
+// mayOvertakeFirstBatch reports whether b may be the second batch of this race:
+//
+//  1. The old leader rejects a producer's sequence 0, or crashes with it.
+//  2. Before the producer knows, it learns the new leader from Metadata, and sends it sequence 1.
+//  3. The log lets an unknown producer start anywhere, so sequence 0 could never follow.
+//
+// The caller holds mu.
+func (l *Log) mayOvertakeFirstBatch(b record.Batch) bool {
+	return l.producers.LacksStart(b) && time.Since(l.movedAt) < firstBatchWait
 }
 
 // AppendMarker implements storage.Log.

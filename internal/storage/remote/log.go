@@ -48,6 +48,7 @@ type Log struct {
 	scheduled     bool          // known to the scheduler
 	offered       bool          // in the writer's list of logs with copies to commit
 	epochUnmarked bool          // the log had an owner before, and this one has appended nothing
+	movedAt       time.Time     // when the log was taken over; zero if it had no owner before
 	retryAt       time.Time     // after a failed checkpoint
 	waitedUntil   time.Time     // when a checkpoint was last put off on purpose
 	releasing     bool          // rejects appends

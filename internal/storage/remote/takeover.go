@@ -122,7 +122,10 @@ func (l *Log) claim() error {
 	}
 	l.mu.Lock()
 	l.inheritedEnd = l.end
-	l.epochUnmarked = l.root.revision != 0
+	if l.root.revision != 0 {
+		l.epochUnmarked = true
+		l.movedAt = time.Now()
+	}
 	l.epochs = l.epochs.With(l.epoch, l.end)
 	l.mu.Unlock()
 	next.Sources = append(next.Sources, l.source())

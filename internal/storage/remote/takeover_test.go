@@ -2,8 +2,11 @@ package remote
 
 import (
 	"testing"
+	"time"
 
+	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
 )
 
@@ -45,6 +48,45 @@ func TestUnreadableDirectoryAffectsOnlyLogsThatMayNeedIt(t *testing.T) {
 				got = append(got, values)
 			}
 			equal(c, name, got, tt.want)
+		})
+	}
+}
+
+func TestUnknownProducerStartsAtZeroJustAfterAMove(t *testing.T) {
+	const known, fresh, expired, copier = 1, 2, 3, 4
+	batch := func(producer int64, sequence int32) record.Batch {
+		return record.NewBuilder(record.None).Producer(producer, 0, sequence).Add(0, nil, []byte("x")).Batch()
+	}
+	for _, crash := range []bool{false, true} {
+		simulate(t, func(c *cluster) {
+			old := c.start()
+			l := old.own(0)
+			send := func(producer int64, sequence int32) kafka.Code {
+				_, err := l.Append(batch(producer, sequence), time.Now())
+				return kafka.CodeOf(err)
+			}
+			equal(c, "any sequence in a recreated topic", send(known, 7), kafka.NoError)
+			c.commit(l, "a")
+			if crash {
+				old.kill()
+			} else {
+				c.must(old.Release(c.Context(), partition(0)))
+			}
+			l = c.start().own(0)
+			equal(c, "a known producer", send(known, 8), kafka.NoError)
+			equal(c, "no idempotence", appendCode(l), kafka.NoError)
+			copied := batch(copier, 5)
+			copied.Stamp(l.Offsets().End, 0)
+			_, err := l.AppendWith(copied, time.Now(), storage.AppendOptions{KeepOffsets: true})
+			c.must(err)
+
+			time.Sleep(2900 * time.Millisecond)
+			equal(c, "a second batch that comes first", send(fresh, 1), kafka.NotEnoughReplicas)
+			equal(c, "the first batch", send(fresh, 0), kafka.NoError)
+			equal(c, "the second batch again", send(fresh, 1), kafka.NoError)
+			equal(c, "an expired producer", send(expired, 9), kafka.NotEnoughReplicas)
+			time.Sleep(100 * time.Millisecond)
+			equal(c, "its retry", send(expired, 9), kafka.NoError)
 		})
 	}
 }
