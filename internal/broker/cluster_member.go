@@ -28,7 +28,7 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 	c.member = member.New(member.Options{
 		KV: c.kv, Identity: identity, Self: b.cfg.NodeID, Describe: c.describe,
 		Lease: b.cfg.Cluster.Lease, LeaveTimeout: b.cfg.ShutdownTimeout / 2,
-		GroupLog: group.LogID, TransactionLog: txn.LogID,
+		GroupLog: group.LogID, TransactionLog: txn.LogID, Hold: c.peers.Hold,
 		Catalog: logs, Logs: logs, Health: storeHealth{c}, SelfCheck: c.selfCheck, Maintain: c.maintenance(logs),
 	}, b.log, b.reg)
 	b.metadata.Subscribe(func(old, next *metadata.Image) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/peer"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/fault"
 	"kaasd/internal/storage/kv/kvtest"
@@ -102,12 +103,15 @@ func TestRandomFaults(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *testCluster) {
 				r := rand.New(rand.NewPCG(seed, 0))
-				for step := range byte(30) {
+				for step := range byte(45) {
 					c.disturb(r, step)
 					time.Sleep(time.Duration(r.ExpFloat64() * float64(time.Second)))
 				}
 				c.heal()
 				c.expectAfter(3*lease, even)
+				if left := c.state().Challenges; len(left) > 0 {
+					t.Errorf("got the challenges %v, want none", left)
+				}
 			})
 		})
 	}
@@ -115,7 +119,7 @@ func TestRandomFaults(t *testing.T) {
 
 func (c *testCluster) disturb(r *rand.Rand, step byte) {
 	b := c.brokers[1+kafka.BrokerID(r.IntN(3))]
-	switch r.IntN(9) {
+	switch r.IntN(13) {
 	case 0:
 		b.link.CutOff()
 	case 1:
@@ -136,6 +140,17 @@ func (c *testCluster) disturb(r *rand.Rand, step byte) {
 	case 8:
 		// An error leaves the outcome unknown, which heal covers.
 		_ = b.Reassign(c.t.Context(), pins{{Topic: orders.ID, Partition: r.Int32N(orders.Partitions)}: kafka.BrokerID(r.IntN(4))})
+	case 9:
+		b.crash()
+		time.Sleep(time.Duration(r.Int64N(int64(moveWindow))))
+		must(c.t, b.stop())
+		<-c.start(b.Self()).Joined()
+	case 10: // a false suspicion, which evicts the broker if its link to etcd is bad too
+		b.disconnect(peer.Closed, peer.Refused)
+	case 11:
+		b.disconnect(outcomes[r.IntN(len(outcomes))], outcomes[r.IntN(len(outcomes))])
+	case 12:
+		b.reconnect()
 	}
 }
 
@@ -145,6 +160,7 @@ func (c *testCluster) heal() {
 		b.link.Restore()
 		b.link.SetHook(nil)
 		b.calls.SetHook(nil)
+		b.reconnect()
 	}
 	c.setTopics(orders)
 	all := pins{}

@@ -23,4 +23,23 @@
 // Safety does not depend on clocks. A broker stops serving shortly before its lease can
 // expire only so that clients move on. A fenced broker drops all logs and starts a new
 // session.
+//
+// # Crashes
+//
+// A registration ends with its lease, or earlier by an eviction. The kernel of a crashed broker
+// closes its connections, so each broker keeps a call open to each other one:
+//
+//  1. If the connection is closed after a call was answered, the broker suspects that incarnation,
+//     at most once per lease. Silence makes no suspect, so a paused broker has its whole lease.
+//  2. The suspect's logs count as moving. Clients notice a crash as early as brokers do, and some
+//     back off for seconds if they are given the dead leader again.
+//  3. The broker dials again, and goes on only if it is refused or finds another process.
+//  4. A firewall can refuse too, so it writes a challenge to etcd. A live suspect deletes that.
+//  5. After 200 ms plus three times the duration of that write, it deletes the suspect's
+//     registration, if the challenge is unchanged and both are still registered.
+//
+// Any response of the suspect ends the suspicion, and so does moveWindow.
+//
+// A wrong eviction is as safe as a revoked lease, because every commit compares the registration.
+// If the evicted broker cannot reach etcd, it serves outdated reads until its lease would have ended.
 package member

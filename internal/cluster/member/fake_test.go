@@ -6,14 +6,17 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -33,6 +36,9 @@ type testCluster struct {
 	t        *testing.T
 	store    *kvtest.Memory
 	identity registry.Identity
+	lease    time.Duration
+	log      *zap.Logger
+	warnings *observer.ObservedLogs // of all brokers
 
 	mu      sync.Mutex // also guards the mutable fields of the brokers
 	brokers map[kafka.BrokerID]*testBroker
@@ -51,6 +57,7 @@ type testBroker struct {
 	*Member
 	c     *testCluster
 	link  *kvtest.Faulty
+	route atomic.Pointer[route]
 	calls fault.Injector[cluster.LogID] // faults of Acquire and Release
 	stop  func() error                  // returns the result of Run
 
@@ -63,9 +70,13 @@ type testBroker struct {
 }
 
 // simulate runs test on a balanced cluster with the topic orders and brokers 1 to 3.
-func simulate(t *testing.T, test func(*testing.T, *testCluster)) {
+func simulate(t *testing.T, test func(*testing.T, *testCluster)) { simulateWithLease(t, lease, test) }
+
+func simulateWithLease(t *testing.T, lease time.Duration, test func(*testing.T, *testCluster)) {
 	synctest.Test(t, func(t *testing.T) {
+		core, warnings := observer.New(zap.WarnLevel)
 		c := &testCluster{
+			lease: lease, log: zap.New(core), warnings: warnings,
 			t: t, store: kvtest.NewMemory(), identity: registry.NewIdentity("", int(orders.Partitions)),
 			topics: []Topic{orders}, brokers: map[kafka.BrokerID]*testBroker{}, writers: map[cluster.LogID]*writer{},
 		}
@@ -88,15 +99,17 @@ func (c *testCluster) start(id kafka.BrokerID) *testBroker {
 
 func (c *testCluster) run(r registry.Broker) *testBroker {
 	b := &testBroker{c: c, link: kvtest.NewFaulty(c.store), registration: r, held: map[cluster.LogID]*writer{}}
+	b.route.Store(newRoute(peer.Answered))
 	b.Member = New(Options{
-		KV: b.link, Identity: c.identity, Self: r.ID, Lease: lease, LeaveTimeout: 2 * lease, GroupLog: orders.ID,
-		SelfCheck: func() error { return nil },
-		Describe:  b.describe, Catalog: b, Logs: b, Health: b, Maintain: func(ctx context.Context, _ kv.Cond) { <-ctx.Done() },
-	}, zap.NewNop(), prometheus.NewRegistry())
+		KV: b.link, Identity: c.identity, Self: r.ID, Lease: c.lease, LeaveTimeout: 2 * lease, GroupLog: orders.ID,
+		SelfCheck: func() error { return nil }, Hold: c.hold,
+		Describe: b.describe, Catalog: b, Logs: b, Health: b, Maintain: func(ctx context.Context, _ kv.Cond) { <-ctx.Done() },
+	}, c.log, prometheus.NewRegistry())
 	ctx, cancel := context.WithCancel(c.t.Context())
 	result := make(chan error, 1)
 	go func() { result <- b.Run(ctx) }()
 	b.stop = sync.OnceValue(func() error {
+		defer b.disconnect(peer.Closed, peer.Refused)
 		cancel()
 		return <-result
 	})
@@ -150,7 +163,8 @@ func (c *testCluster) expectAfter(d time.Duration, want counts) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, b := range c.brokers {
-		if b.Serving() && len(b.held) != want[id] {
+		unaware := b.route.Load().dial.Absent() && state.Broker(id) == nil // of its eviction
+		if b.Serving() && !unaware && len(b.held) != want[id] {
 			c.t.Fatalf("broker %d holds %d logs, want %d", id, len(b.held), want[id])
 		}
 	}

@@ -19,7 +19,7 @@ func (m *Member) Serving() bool {
 }
 
 // Confirm checks that the broker was still registered at some time after the call began.
-// Unlike Serving, it also detects a revoked lease. Concurrent calls share reads.
+// Unlike Serving, it also detects a revoked lease or an eviction. Concurrent calls share reads.
 func (m *Member) Confirm(ctx context.Context) error {
 	s := m.session.Load()
 	if s == nil {
@@ -55,8 +55,9 @@ func (s *session) extend(requested time.Time) {
 	s.validFor.Store(int64(requested.Sub(s.granted) + s.opts.Lease - s.opts.heartbeat()))
 }
 
-// renewLease runs until the session ends. Only etcd can declare the lease expired: after
-// an outage it is often still alive, and the broker resumes with the logs it had.
+// renewLease runs until the session ends. The broker's clock does not end it: after an outage
+// the lease is often still alive, and the broker resumes with the logs it had. An eviction leaves
+// the lease alive too, so syncRegistration or a failed commit detects that.
 func (s *session) renewLease() {
 	inDoubt := false
 	for wait := s.opts.heartbeat(); ctxtime.Sleep(s.ctx, wait); {

@@ -34,6 +34,8 @@ type Member struct {
 
 	catalogChanged atomic.Pointer[time.Time] // when a log without an owner key may have appeared
 
+	suspects sync.Map // the time.Time at which each running suspicion began, by incarnation
+
 	lease kv.Lease // the last one granted, until it is revoked; used only by Run
 }
 

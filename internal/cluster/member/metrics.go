@@ -10,6 +10,7 @@ import (
 
 type metrics struct {
 	fencings        prometheus.Counter
+	evictions       prometheus.Counter
 	renewalFailures prometheus.Counter
 	loadFailures    prometheus.Counter
 	handovers       prometheus.Counter
@@ -29,6 +30,7 @@ func newMetrics(m *Member, reg prometheus.Registerer) *metrics {
 	gauge("kaasd_cluster_leaderless_logs", "Partitions and coordinator logs without a leader.", func() int { return m.countLedBy(cluster.NoBroker) })
 	return &metrics{
 		fencings:        f.Counter("kaasd_cluster_fencings_total", "Times this broker lost its registration and dropped its logs."),
+		evictions:       f.Counter("kaasd_cluster_evictions_total", "Crashed brokers whose registration this broker ended before their lease expired."),
 		renewalFailures: f.Counter("kaasd_cluster_lease_renewal_failures_total", "Failed attempts to renew the lease."),
 		loadFailures:    f.Counter("kaasd_cluster_log_load_failures_total", "Failed attempts to load an assigned log."),
 		handovers:       f.Counter("kaasd_cluster_handovers_total", "Logs that this broker released and handed over."),

@@ -13,8 +13,8 @@ import (
 const moveWindow = 2 * time.Second
 
 // Moving reports whether a log has stopped accepting appends or lost its leader within
-// the last two seconds, and still awaits its next leader. A first load counts as a move.
-// arriving means that this broker is loading the log.
+// the last two seconds, and still awaits its next leader. A first load counts as a move, and so
+// does the suspicion that the leader has crashed. arriving means that this broker is loading the log.
 func (m *Member) Moving(log cluster.LogID) (moving, arriving bool) {
 	state := m.State()
 	if time.Since(m.moveStart(state, log)) >= moveWindow {
@@ -57,6 +57,8 @@ func (m *Member) moveStart(state *registry.State, log cluster.LogID) time.Time {
 		start = state.Leaderless[log]
 	case leader == m.opts.Self:
 		start = m.session.Load().stoppedAt(log)
+	default:
+		start = m.suspectedAt(state.Owners[log].Incarnation)
 	}
 	if start.IsZero() || allLeaving(state) {
 		return time.Time{}

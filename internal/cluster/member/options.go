@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -31,6 +32,8 @@ type Options struct {
 	// SelfCheck returns why the broker must not serve, or nil. The broker gives up its
 	// lease while the check fails. It must not block.
 	SelfCheck func() error
+	// Hold is peer.Node.Hold.
+	Hold func(context.Context, kafka.BrokerID, time.Duration) peer.Outcome
 	// Maintain runs the controller's background work until ctx is canceled.
 	Maintain func(ctx context.Context, fence kv.Cond)
 }

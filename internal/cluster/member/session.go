@@ -61,6 +61,7 @@ func (s *session) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	s.tasks.Go(s.renewLease)
+	s.tasks.Go(s.deleteChallenges)
 	revision, err := registry.Register(ctx, s.opts.KV, s.opts.Identity, s.describe(), s.leaseID)
 	if err != nil {
 		return err
@@ -76,6 +77,7 @@ func (s *session) start(ctx context.Context) error {
 	}
 	s.tasks.Go(func() { s.reconcile(s.syncRegistration) })
 	s.tasks.Go(func() { s.reconcile(newOwner(s).step) })
+	s.tasks.Go(s.watchPeers)
 	s.tasks.Go(s.control)
 	s.tasks.Go(s.monitorStore)
 	s.tasks.Go(s.monitorSelf)
@@ -159,10 +161,12 @@ func (s *session) leave() {
 	_ = s.await(ctx, allLeaving)
 }
 
-func (s *session) owned(state *registry.State) []cluster.LogID {
+func (s *session) owned(state *registry.State) []cluster.LogID { return ownedBy(state, s.incarnation) }
+
+func ownedBy(state *registry.State, incarnation string) []cluster.LogID {
 	var logs []cluster.LogID
 	for log, o := range state.Owners {
-		if o.Incarnation == s.incarnation {
+		if o.Incarnation == incarnation {
 			logs = append(logs, log)
 		}
 	}

@@ -145,7 +145,7 @@ func (m *Member) Controller() cluster.Assignment {
 func (m *Member) Assignment(topic kafka.TopicID, index int32) cluster.Assignment {
 	v := m.view.Load()
 	o := m.ownerOf(v.State, cluster.LogID{Topic: topic, Partition: index})
-	if o.Loaded && v.Holder(&o) != nil && (o.Broker != m.opts.Self || m.Serving()) {
+	if o.Loaded && v.Holder(&o) != nil && m.trusts(&o) {
 		return v.ledBy(o.Broker, o.Epoch)
 	}
 	a := cluster.Assignment{Leader: cluster.NoBroker, LeaderEpoch: o.Epoch}
@@ -153,6 +153,14 @@ func (m *Member) Assignment(topic kafka.TopicID, index int32) cluster.Assignment
 		a.Replicas = []int32{int32(o.Broker)}
 	}
 	return a
+}
+
+// trusts reports whether clients may be sent to a registered owner.
+func (m *Member) trusts(o *registry.Owner) bool {
+	if o.Broker == m.opts.Self {
+		return m.Serving()
+	}
+	return m.suspectedAt(o.Incarnation).IsZero()
 }
 
 // Coordinator returns the leader of the log that holds a key.

@@ -24,6 +24,8 @@ const (
 	pingInterval   = 3 * time.Second
 )
 
+var errOtherCertificate = errors.New("not the one that the broker registered")
+
 // keepAlive detects a peer that is paused or cut off, and fails its calls.
 func keepAlive() *http.HTTP2Config {
 	return &http.HTTP2Config{SendPingTimeout: pingInterval, PingTimeout: connectTimeout}
@@ -49,7 +51,7 @@ func (n *Node) newClient(address, fingerprint string) *client {
 			InsecureSkipVerify: true, // VerifyConnection pins the certificate instead.
 			VerifyConnection: func(state tls.ConnectionState) error {
 				if remoteFingerprint(&state) != fingerprint {
-					return fmt.Errorf("the certificate at %s is not the one that the broker registered (check its cluster.advertise)", address)
+					return fmt.Errorf("the certificate at %s is %w (check its cluster.advertise)", address, errOtherCertificate)
 				}
 				return nil
 			},

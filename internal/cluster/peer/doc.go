@@ -1,6 +1,7 @@
 // Package peer carries calls between the brokers of a cluster: transaction
 // markers and verification, share state, and quota reports. The calls bypass
-// the Kafka listeners, so no client quota or ACL applies to them.
+// the Kafka listeners, so no client quota or ACL applies to them. [Node.Hold] tells
+// a crashed broker from a silent one.
 //
 // # Authentication
 //

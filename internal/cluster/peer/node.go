@@ -81,7 +81,7 @@ func Listen(opts Options, log *zap.Logger, reg prometheus.Registerer) (*Node, er
 		_ = listener.Close()
 		return nil, fmt.Errorf("cluster.advertise: %w", err)
 	}
-	return &Node{
+	n := &Node{
 		self:        opts.Self,
 		address:     address,
 		certificate: certificate,
@@ -91,7 +91,9 @@ func Listen(opts Options, log *zap.Logger, reg prometheus.Registerer) (*Node, er
 		metrics:     newMetrics(reg),
 		handlers:    map[string]handler{},
 		clients:     map[kafka.BrokerID]*client{},
-	}, nil
+	}
+	hold.Handle(n, serveHold)
+	return n, nil
 }
 
 func advertisedAddress(configured string, bound *net.TCPAddr) (string, error) {

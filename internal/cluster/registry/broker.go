@@ -84,8 +84,8 @@ func LiveBrokers(ctx context.Context, store kv.Store) ([]*Broker, error) {
 	return state.Brokers, nil
 }
 
-// Register adds b to the cluster until the lease ends, and returns the revision of the
-// change. It returns a *MismatchError if b conflicts with a live broker. After any
+// Register adds b to the cluster until the lease ends or b is evicted, and returns the revision
+// of the change. It returns a *MismatchError if b conflicts with a live broker. After any
 // error, the caller must revoke the lease and choose a new incarnation.
 func Register(ctx context.Context, store kv.Store, id Identity, b *Broker, lease kv.Lease) (kv.Revision, error) {
 	for {

@@ -7,9 +7,10 @@
 //	incarnation/<incarnation>            leased and immutable; see Fence
 //	last-join                            rewritten by each registration, to serialize them
 //	member/broker/<node ID>              Broker, under the same lease
+//	member/challenge/<suspect>/<writer>  Challenge, under the writer's lease; ignored up to 0.8.0
 //	member/owner/<topic ID>/<partition>  Owner
 //
-// Brokers and owners share a prefix, so that one watch yields a consistent State.
+// Brokers, challenges and owners share a prefix, so that one watch yields a consistent State.
 //
 // A value is the JSON object {"version":1,"data":...}. That of an Owner is preceded by
 // its epoch as ten digits and a space, so values sort by epoch; see OwnerFence. The

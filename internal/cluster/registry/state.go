@@ -25,12 +25,23 @@ type State struct {
 	Owners   map[cluster.LogID]*Owner
 	// Leaderless has the time at which this process first saw each of Owners without a leader.
 	Leaderless map[cluster.LogID]time.Time
+	Challenges []Challenge
 }
 
 // Broker returns the live broker with an ID, or nil.
 func (s *State) Broker(id kafka.BrokerID) *Broker {
 	if i, found := s.search(id); found {
 		return s.Brokers[i]
+	}
+	return nil
+}
+
+// Registration returns the live broker with an incarnation, or nil.
+func (s *State) Registration(incarnation string) *Broker {
+	for _, b := range s.Brokers {
+		if b.Incarnation == incarnation {
+			return b
+		}
 	}
 	return nil
 }
@@ -114,7 +125,10 @@ func Follow(ctx context.Context, store kv.Store, publish func(*State)) error {
 		if err != nil {
 			return fmt.Errorf("watch brokers and owners: %w", err)
 		}
-		s = &State{Revision: s.Revision, Brokers: slices.Clone(s.Brokers), Owners: maps.Clone(s.Owners), Leaderless: maps.Clone(s.Leaderless)}
+		s = &State{
+			Revision: s.Revision, Brokers: slices.Clone(s.Brokers), Challenges: slices.Clone(s.Challenges),
+			Owners: maps.Clone(s.Owners), Leaderless: maps.Clone(s.Leaderless),
+		}
 		for _, e := range events {
 			if err := s.apply(e); err != nil {
 				return err
@@ -136,6 +150,8 @@ func (s *State) apply(e kv.Event) (err error) {
 		}
 	case strings.HasPrefix(e.Key, ownerPrefix):
 		err = s.applyOwner(e)
+	case strings.HasPrefix(e.Key, challengePrefix):
+		s.applyChallenge(e)
 	}
 	if err != nil {
 		return fmt.Errorf("etcd key %q: %w", e.Key, err)
