@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/limit"
 )
 
@@ -20,6 +21,11 @@ const (
 	// eventually replaces an object, and a DELETE can take as long as a PUT.
 	deletionWorkers  = 128
 	deletionInterval = time.Second
+
+	// maxDeletionGap makes a short queue go at 50 objects per second.
+	maxDeletionGap = 20 * time.Millisecond
+	// discardCycle is about how often the WAL's floor advances, and discards many objects together.
+	discardCycle = time.Minute
 )
 
 // discardQueue holds the objects that await deletion, oldest first.
@@ -41,6 +47,8 @@ func (q *discardQueue) push(name string, now time.Time) {
 	}
 }
 
+func isCrowded(queued int) bool { return queued > maxDiscarded/2 }
+
 // pop removes an object that was discarded at cutoff or before.
 func (q *discardQueue) pop(cutoff time.Time) (name string, ok bool) {
 	q.mu.Lock()
@@ -48,8 +56,7 @@ func (q *discardQueue) pop(cutoff time.Time) (name string, ok bool) {
 	if len(q.objects) == 0 {
 		return "", false
 	}
-	crowded := len(q.objects) > maxDiscarded/2
-	if !crowded && q.objects[0].since.After(cutoff) {
+	if !isCrowded(len(q.objects)) && q.objects[0].since.After(cutoff) {
 		return "", false
 	}
 	name = q.objects[0].name
@@ -95,6 +102,7 @@ func (s *Store) runDeletions(ctx context.Context) {
 func (s *Store) deleteDue(ctx context.Context) error {
 	g, healthy := errgroup.WithContext(ctx)
 	g.SetLimit(deletionWorkers)
+	var longest int // of the queue; its present length would slow down the end of a burst
 	for healthy.Err() == nil {
 		name, ok := s.discarded.pop(time.Now().Add(-time.Duration(s.delay.Load())))
 		if !ok {
@@ -107,6 +115,18 @@ func (s *Store) deleteDue(ctx context.Context) error {
 			}
 			return err
 		})
+		if queued := s.discarded.len(); queued > 0 && !isCrowded(queued) {
+			longest = max(longest, queued)
+			ctxtime.Sleep(healthy, s.deletionGap(longest))
+		}
 	}
 	return g.Wait()
+}
+
+// deletionGap spreads the objects that fall due together, because a store serves deletions from the
+// disks that uploads need. The queue holds what one delay has discarded, so emptying it in half of
+// that time is twice the average rate.
+func (s *Store) deletionGap(queued int) time.Duration {
+	period := max(time.Duration(s.delay.Load()), discardCycle)
+	return min(period/time.Duration(2*queued), maxDeletionGap)
 }
