@@ -37,6 +37,8 @@ func TestSnapshotHasTheFilesOfItsCut(t *testing.T) {
 		must(t, err)
 	}
 	want := map[string]string{"a-0/appended": "1", "a-0/removed": "2", "a-0/replaced": "3", "a-0/untouched": "4", "b-0/recreated": "5"}
+	want["a-0/moved"] = "6"
+	write("a-0.1-delete/earlier", "awaits its removal", 0)
 	for name, text := range want {
 		write(name, text, 0)
 	}
@@ -48,6 +50,7 @@ func TestSnapshotHasTheFilesOfItsCut(t *testing.T) {
 	must(t, err)
 	must(t, empty.Close())
 	must(t, f.Remove(dir+"/a-0/removed"))
+	must(t, f.Rename(dir+"/a-0/moved", dir+"/a-0.1-delete/moved"))
 	must(t, vfs.WriteFile(f, dir+"/a-0/replaced", []byte("later")))
 	must(t, f.Rename(dir+"/b-0", dir+"/b-0.1-delete"))
 	write("b-0/recreated", "later", 0)

@@ -2,17 +2,14 @@ package segment
 
 import (
 	"encoding/hex"
-	"errors"
 	"path"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 	"go.uber.org/zap"
 
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage/vfs"
 )
 
 // A deleted partition directory is renamed with deleteSuffix until it is removed.
@@ -44,6 +41,10 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	}
 	l.fail(l.errDeleted())
 	l.deleted = true
+	if err == nil {
+		// Its bytes count as free before they leave the tenant's account, so no fair limit falls.
+		s.remover.add(dir)
+	}
 	l.countUsage()
 	s.removeLog(l)
 	if l.state != nil {
@@ -53,9 +54,7 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 		seg.retire()
 		s.indexes.drop(seg)
 	}
-	if err == nil && s.startTask() {
-		go s.removeDir(dir)
-	}
+	s.remover.start()
 	return nil
 }
 
@@ -78,34 +77,34 @@ func deletedName(tp kafka.TopicPartition) string {
 	return name[:min(len(name), maxNameLength-len(tail))] + tail
 }
 
-// removeDir removes a renamed partition directory. It stops at shutdown, and the next
-// startup resumes it.
-func (s *Store) removeDir(dir string) {
-	defer s.endTask()
-	names, err := s.o.FS.ReadDir(dir)
-	for errors.Is(err, vfs.ErrDescriptors) {
-		s.warnDescriptors(err)
-		select {
-		case <-time.After(time.Second):
-		case <-s.stopped:
-			return
+// minPacedBytes is the size from which old segments are worth a directory for the remover.
+const minPacedBytes = 1 << 20
+
+// removeSegments removes the files of retired segments, the oldest first. Unless their space is
+// needed at once, it moves the records into a directory for the remover. The caller holds syncMu.
+func (l *Log) removeSegments(list []*segment, atOnce bool) error {
+	s := l.store
+	remove := s.o.FS.Remove
+	if !atOnce && sizeOf(list) >= minPacedBytes && s.remover.paces() {
+		dir := path.Join(s.o.Dir, deletedName(l.tp))
+		_ = s.o.FS.MkdirAll(dir) // without it, each rename fails
+		defer s.remover.start()
+		defer s.remover.add(dir)
+		remove = func(name string) error {
+			if strings.HasSuffix(name, logSuffix) {
+				if err := s.o.FS.Rename(name, path.Join(dir, path.Base(name))); err == nil {
+					return nil
+				}
+			}
+			return s.o.FS.Remove(name)
 		}
-		names, err = s.o.FS.ReadDir(dir)
 	}
-	for _, name := range names {
-		if s.isClosing() {
-			return
-		}
-		if err == nil {
-			err = s.o.FS.Remove(path.Join(dir, name))
+	for _, seg := range list {
+		if err := seg.unlink(remove); err != nil {
+			return err
 		}
 	}
-	if err == nil {
-		err = s.o.FS.Remove(dir)
-	}
-	if err != nil && !isNotExist(err) {
-		s.log.Warn("cannot remove the directory of a deleted partition; retrying at the next startup", zap.String("folder", dir), zap.Error(err))
-	}
+	return nil
 }
 
 func (s *Store) isClosing() bool {
@@ -114,15 +113,15 @@ func (s *Store) isClosing() bool {
 	return s.closing
 }
 
-// resumeDeletions removes directories that an earlier run renamed for deletion.
+// resumeDeletions queues the directories that an earlier run renamed for deletion.
 func (s *Store) resumeDeletions() {
 	names, err := s.o.FS.ReadDir(s.o.Dir)
 	if err != nil {
 		s.log.Warn("cannot list data directory", zap.Error(err))
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") && s.startTask() {
-			s.removeDir(path.Join(s.o.Dir, name))
+		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") {
+			s.remover.add(path.Join(s.o.Dir, name))
 		}
 	}
 }

@@ -126,9 +126,9 @@ func (l *Log) deleteSegments(list []*segment, n int) error {
 	for _, seg := range list[:n] {
 		seg.retire()
 		l.store.indexes.drop(seg)
-		if err == nil {
-			err = seg.unlink()
-		}
+	}
+	if err == nil {
+		err = l.removeSegments(list[:n], postponed != nil)
 	}
 	l.store.requestCheckpoint()
 	if err != nil || postponed == nil {

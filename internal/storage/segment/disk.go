@@ -17,6 +17,7 @@ type disk struct {
 	fs        vfs.FS
 	dir       string
 	reserve   int64
+	remover   *remover
 	available atomic.Int64
 	polledAt  atomic.Int64 // Unix ns; 0 before the first poll
 }
@@ -50,7 +51,14 @@ func (d *disk) allocate(n int64, now time.Time, s share) error {
 		return nil
 	}
 	// The counter includes other rejected writes, so a fresh reading decides.
-	if available := d.poll(now); available-n < floor {
+	more := d.remover.waiting.Load() > 0
+	available := d.poll(now)
+	// No write is rejected for space that is about to be freed.
+	for more && available-n < floor {
+		_, more = d.remover.removeNext()
+		available = d.poll(now)
+	}
+	if available-n < floor {
 		return &reserveError{free: available + d.reserve, reserve: d.reserve, need: n}
 	}
 	d.available.Add(-n)

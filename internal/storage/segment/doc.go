@@ -32,7 +32,7 @@
 //	    log-start-offset-checkpoint written by DeleteRecords
 //	    <base>.<position>.cut       data that recovery truncated; if the name is taken,
 //	                                the leader epoch follows the position
-//	  <topic>-<partition>.<uuid>-delete/   awaiting removal
+//	  <topic>-<partition>.<uuid>-delete/   a deleted partition, or old segments; see remover
 //
 // Offsets in names have 20 digits, and binary integers are big-endian. Index
 // entries hold the last offset of their batch.
@@ -171,7 +171,7 @@
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index
 //
-// Store.propsMu follows Log.mu.
+// Store.propsMu and the locks of the remover follow Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
 // come last. The backlog precedes only the locks of Store.turns. A slot of Store.turns or
 // Store.syncs is taken between Log.syncMu and Log.mu.

@@ -60,6 +60,7 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 		return nil, err
 	}
 	s.openJournal()
+	s.resumeDeletions()
 	s.warnIfLowOnSpace()
 	return s, nil
 }
@@ -75,7 +76,6 @@ func newStore(o Options, log *zap.Logger) *Store {
 		indexes:   newIndexCache(o.IndexCacheBytes),
 		producers: producer.NewLimiter(o.ProducerBytes),
 		buffers:   newBufferPool(o.ReadBufferBytes),
-		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
 		syncs:     turns.New(o.FlushThreads),
 		queues:    commitQueues{tenants: map[turns.Tenant]*commitQueue{}},
 		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
@@ -87,6 +87,8 @@ func newStore(o Options, log *zap.Logger) *Store {
 		dirty:     map[*Log]struct{}{},
 		lost:      map[kafka.TopicPartition]*checkpointEntry{},
 	}
+	s.remover = &remover{store: s}
+	s.disk = &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve, remover: s.remover}
 	s.backlog = s.newBacklog()
 	return s
 }

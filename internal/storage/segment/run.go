@@ -17,8 +17,8 @@ import (
 
 // Run implements storage.Store.
 func (s *Store) Run(ctx context.Context) error {
+	s.remover.start()
 	var g errgroup.Group
-	g.Go(func() error { s.resumeDeletions(); return nil })
 	g.Go(func() error { newFlusher(s).run(ctx); return nil })
 	g.Go(func() error { s.cleaner.Run(ctx); return nil })
 	g.Go(func() error { s.runRetention(ctx); return nil })

@@ -241,9 +241,9 @@ func (s *segment) closeFile() {
 
 // unlink removes the segment's files. The .log file goes last, so that a crash leaves no
 // orphans.
-func (s *segment) unlink() error {
+func (s *segment) unlink(remove func(name string) error) error {
 	for _, suffix := range segmentSuffixes {
-		err := s.files.fs.Remove(s.path + suffix)
+		err := remove(s.path + suffix)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

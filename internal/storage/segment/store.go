@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ type Store struct {
 	buffers   *bufferPool
 	cleaner   *compact.Cleaner
 	disk      *disk
+	remover   *remover
 	syncs     *turns.Slots // limits concurrent fsyncs
 	turns     *turns.Disk  // for large reads and writes; nil if tenants take no turns
 	backlog   *backlog.Backlog
@@ -199,10 +201,11 @@ func (s *Store) Healthy() error {
 }
 
 // FreeSpace returns the free disk space and log.disk.reserve in bytes. Writes are
-// rejected while free is below reserve.
+// rejected while free is below reserve. Files that await their removal count as free.
 func (s *Store) FreeSpace() (free, reserve int64, err error) {
+	waiting := s.remover.waiting.Load() // first, or a file that goes meanwhile would not count at all
 	free, err = s.o.FS.Free(s.o.Dir)
-	return free, s.o.DiskReserve, err
+	return free + min(waiting, math.MaxInt64-free), s.o.DiskReserve, err
 }
 
 // Disk returns the total and free bytes of the data directory's file system.
@@ -210,7 +213,7 @@ func (s *Store) Disk() (total, free int64, err error) {
 	if total, err = s.o.FS.Total(s.o.Dir); err != nil {
 		return 0, 0, err
 	}
-	free, err = s.o.FS.Free(s.o.Dir)
+	free, _, err = s.FreeSpace()
 	return total, free, err
 }
 

@@ -107,7 +107,7 @@ func (r *recovery) removeSegments(i int, keep bool) error {
 			}
 		}
 		seg.retire()
-		if err := seg.unlink(); err != nil {
+		if err := seg.unlink(r.fs.Remove); err != nil {
 			return err
 		}
 		r.list = r.list[:n]

@@ -22,7 +22,8 @@ type FS interface {
 	ModTime(name string) (time.Time, error)
 	// Shared reports whether a file has another hard link, such as one in a backup.
 	Shared(name string) (bool, error)
-	// Rename renames an entry within its directory, replacing any existing file.
+	// Rename renames an entry, replacing any existing file. After a move between
+	// directories, a power failure can leave it in both or in neither.
 	Rename(from, to string) error
 	// Remove removes a file or an empty directory.
 	Remove(name string) error

@@ -135,6 +135,7 @@ type target struct {
 	workload workload
 	topic    string
 	filled   int64 // records stored for a consumer workload
+	warm     bool  // the rounds are measured
 }
 
 // prepare stores the records for a consumer workload and warms up the broker.
@@ -148,6 +149,7 @@ func (t *target) prepare(b *testing.B) {
 	if t.name == "kafka" {
 		t.warmUp(func() (sample, error) { return t.round(b, *length) })
 	}
+	t.warm = true
 }
 
 // round runs the workload once and measures the broker's CPU time.
@@ -160,6 +162,9 @@ func (t *target) round(b *testing.B, length time.Duration) (sample, error) {
 	}
 	if t.workload.fillBatch == 0 && !t.workload.light && t.workload.rate == 0 {
 		touchPageCache(b)
+	}
+	if t.workload.deleteBytes > 0 && t.warm {
+		defer t.scheduleDeletion(b, length/4)()
 	}
 	ctx, cancel := context.WithTimeout(b.Context(), 10*length+30*time.Second)
 	defer cancel()

@@ -25,6 +25,7 @@ type latencyChart struct {
 }
 
 func drawLatencyChart(results []workloadResult) string {
+	results = slices.DeleteFunc(slices.Clone(results), func(w workloadResult) bool { return w.deleteBytes > 0 })
 	c := &latencyChart{results: results, maxRate: 1, maxMillis: 1}
 	for _, w := range results {
 		c.maxRate = max(c.maxRate, 1.05*float64(w.rate))

@@ -50,6 +50,8 @@ type workload struct {
 	secure     bool // TLS and SCRAM-SHA-512
 	quotas     bool // quotas are checked but not reached
 	authorizer bool // ACLs and user quotas are enforced
+
+	deleteBytes int64 // of another topic, during each measured round
 }
 
 func (w workload) runsOn(broker string) bool { return broker != "kfake" || !w.quotas && w.rate == 0 }
@@ -86,6 +88,7 @@ var workloads = []workload{
 	fixedRate(10),
 	fixedRate(50),
 	fixedRate(150),
+	besideDeletion(),
 	{name: "java-produce", run: javaProduce, partitions: 8, light: true},
 	{name: "java-consume", run: javaConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
 	{name: "librdkafka-produce", run: kcatProduce, partitions: 8},
