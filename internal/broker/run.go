@@ -85,6 +85,7 @@ func (b *Broker) services() []service {
 	return slices.Concat(b.tenantFileService(), first, b.controlService(), []service{
 		{"server", b.server.Run},
 		{"fetch sessions", b.handlers.ExpireFetchSessions},
+		{"trim log", b.handlers.LogTrims},
 	}, b.fileServices(), []service{
 		{"quotas", b.quotas.Run},
 		{"stored tenants", b.watchAuthorizer},

@@ -4,8 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
 )
 
 // DeleteRecords (key 21, KIP-107): v0-2, flexible from v2. The new log start offset is
@@ -22,19 +26,51 @@ func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*m
 			items = append(items, partitionItem{i, j})
 		}
 	}
+	trims := make([]trim, len(items))
 	c.forEach(len(items), func(n int) {
 		i, j := items[n].topic, items[n].partition
 		requested, out := &req.Topics[i], &resp.Topics[i]
 		p := &requested.Partitions[j]
-		low, err := h.deleteBefore(c, requested.Name, p, req.TimeoutMs)
+		low, err := h.deleteBefore(c, requested.Name, p, req.TimeoutMs, &trims[n])
 		out.Partitions[j] = message.DeleteRecordsResponsePartition{
 			PartitionIndex: p.PartitionIndex, LowWatermark: low, ErrorCode: c.code(err),
 		}
 	})
+	c.auditTrims(trims)
 	return resp, nil
 }
 
-func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsPartition, timeoutMs int32) (low int64, err error) {
+// trim is how far a request has moved the start of a partition.
+type trim struct {
+	topic   *metadata.Topic
+	offsets int64
+	// In a cluster, a deletion goes on after its request has ended. A retry then moves nothing.
+	unfinished bool
+}
+
+// auditTrims logs the sum for each topic.
+func (c *call) auditTrims(trims []trim) {
+	sums := map[trimSubject]trim{}
+	for _, t := range trims {
+		if t.offsets <= 0 {
+			continue
+		}
+		subject := trimSubject{"records deleted", c.principal(), t.topic.ID}
+		if t.unfinished {
+			subject.message = "deletion of records timed out, and may still complete"
+		}
+		t.offsets += sums[subject].offsets
+		sums[subject] = t
+	}
+	for subject, sum := range sums {
+		c.h.trims.add(subject, sum.offsets, append(c.logFields(), zap.String("topic", sum.topic.Name)))
+	}
+}
+
+// deleteBefore returns the new start offset. It fills in done if it may have deleted records.
+func (h *Handlers) deleteBefore(
+	c *call, topic string, p *message.DeleteRecordsPartition, timeoutMs int32, done *trim,
+) (low int64, err error) {
 	t, err := c.topic(topic, kafka.TopicID{}, false, kafka.OpDelete)
 	if err != nil {
 		return -1, err
@@ -55,12 +91,21 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 		ctx, cancel = context.WithDeadline(ctx, c.now.Add(uploadTimeout(timeoutMs)))
 		defer cancel()
 	}
-	c.yield(func() { low, err = log.DeleteRecords(ctx, p.Offset) })
-	if err != nil && ctx.Err() != nil {
-		err = kafka.Hide(kafka.RequestTimedOut, err)
+	var before storage.Offsets
+	c.yield(func() {
+		before = log.Offsets()
+		low, err = log.DeleteRecords(ctx, p.Offset)
+	})
+	target := p.Offset // and not low, which retention may have moved further
+	if target == -1 {
+		target = max(low, before.HighWatermark)
 	}
-	if err != nil {
+	if err != nil && ctx.Err() == nil {
 		return -1, err
+	}
+	*done = trim{topic: t, offsets: target - before.Start, unfinished: err != nil}
+	if err != nil {
+		return -1, kafka.Hide(kafka.RequestTimedOut, err)
 	}
 	return low, nil
 }

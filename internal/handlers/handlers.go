@@ -132,6 +132,7 @@ type Handlers struct {
 	recompression  *record.Budget
 	groupConfigs   groupConfigHoldings
 	deletions      recentDeletions
+	trims          trimLog
 	loginLimiter   *auth.LoginLimiter
 	failureLog     limit.LogLimiter
 	denialLog      limit.LogLimiter
@@ -159,6 +160,7 @@ var _ server.Handler = (*Handlers)(nil)
 // New creates the handlers and registers their metrics.
 func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registerer) *Handlers {
 	h := &Handlers{Options: o, Dependencies: deps, log: log.Named("handlers"), audit: log.Named("audit"), crash: crash}
+	h.trims = trimLog{log: h.audit, pending: map[trimSubject]trimSum{}}
 	h.routes = indexRoutes(h.table())
 	h.metrics = newMetrics(reg, h.routes, o)
 	h.fetchSessions = fetchsession.NewCache(deps.Tenants, o.FetchSessionMemory)
