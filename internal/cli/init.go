@@ -101,7 +101,7 @@ func (a *app) initBroker(o setup.Options) error {
 	}
 	quoted := func(path string) string { return textfile.ShellQuote(asTyped(path)) }
 	goal := "give a team its share"
-	next := "kaasd tenant create NAME --produce 10MiB"
+	next := "kaasd tenant create NAME --namespace --produce 10MiB"
 	if o.TenantsFile != "" {
 		goal = "see its tenants"
 		next = "kaasd tenant list"

@@ -62,7 +62,7 @@ func (a *app) listTenants(tenants tenantadmin.Tenants) error {
 		return a.printJSON(tenantfile.Document(tenants.Sorted()))
 	}
 	if len(tenants) == 0 {
-		a.note("no tenants (create one with kaasd tenant create NAME)")
+		a.note("no tenants (create one with kaasd tenant create NAME --namespace)")
 		return nil
 	}
 	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE", "NAMESPACE"}}

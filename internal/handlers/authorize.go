@@ -1,8 +1,11 @@
 package handlers
 
 import (
+	"strings"
+
 	"go.uber.org/zap"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 )
 
@@ -70,6 +73,13 @@ func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {
 		r.Name = c.names.Local(r)
 	} else if r.Type == kafka.ResourceCluster {
 		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s is in a namespace, and so has no permission for %s on %s", c.principal(), op, r)
+	}
+	if op == kafka.OpCreate && r.Type == kafka.ResourceTopic && c.names == nil {
+		if t := auth.TenantOf(c.image, c.principal()); t != nil && !strings.HasPrefix(r.Name, t.Prefix) {
+			return kafka.Errorf(kafka.TopicAuthorizationFailed,
+				"%s has no permission for %s on %s (tenant %s has no namespace, so begin the name with its prefix %q)",
+				c.principal(), op, r, t.Name, t.Prefix)
+		}
 	}
 	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
 }

@@ -73,6 +73,9 @@ func aclRemedy(message, operations string) string {
 	if strings.Contains(message, "an import") {
 		return "" // no ACL of the reader helps
 	}
+	if strings.Contains(message, " with its prefix ") {
+		return "" // the member needs another name
+	}
 	if strings.Contains(message, " has no permission for ") {
 		return "allow it with kaasd acl add"
 	}
