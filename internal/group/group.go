@@ -27,6 +27,7 @@ type group struct {
 	ownerUnsaved   bool              // the log needs owner
 	holding        *tenant.Holding   // nil during replay
 	rejection      *tenant.Rejection // of the current request
+	requester      tenant.Owner      // likewise; zero unless it has called claim
 	removed        bool              // no longer in shard.groups
 	warnedThrottle bool              // a throttle longer than a session was logged
 

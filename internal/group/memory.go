@@ -35,6 +35,7 @@ func (s *shard) hold(g *group) {
 // claim makes a client the owner of a locked group that has none. The group's next record
 // stores that. claim reports false if the group is new and its tenant may not have another.
 func (s *shard) claim(g *group, owner tenant.Owner, request string) bool {
+	g.requester = owner
 	if g.owner.IsZero() && !owner.IsZero() {
 		g.owner = owner
 		g.ownerUnsaved = true
@@ -78,7 +79,7 @@ func (s *shard) reserve(g *group, r tenant.Resource, request string, growth int6
 			zap.Int64("bytes_kept", s.opts.Tenants.Total(r)), zap.Int64("bytes_allowed", s.opts.Tenants.BudgetSize(r)),
 			zap.Int64("memory.limit", s.opts.MemoryLimit))
 	}
-	if rejection.Report(fields...) == nil {
+	if rejection.For(g.requester).Report(fields...) == nil {
 		return true
 	}
 	g.rejection = rejection

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/sorted"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
+	"kaasd/internal/tenant"
 )
 
 // shard is the state built by one replay of the group log. Once stopped, it
@@ -115,6 +116,7 @@ func (s *shard) apply(now time.Time, g *group, f func()) bool {
 	s.hold(g)
 	f()
 	g.rejection = nil
+	g.requester = tenant.Owner{}
 	if !g.removed {
 		s.reconcile(now, g)
 	}

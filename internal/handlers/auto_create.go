@@ -30,7 +30,7 @@ func (c *call) autoCreate(requested []message.MetadataRequestTopic) (withheld ma
 		}
 		return nil
 	})
-	growth.report()
+	growth.report(c.owner())
 	if err != nil {
 		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
 			c.h.log.Warn("cannot auto-create topics", append(fields, zap.Strings("topic", missing), zap.Error(err))...)

@@ -51,7 +51,7 @@ func (c *call) growAll(req *message.CreatePartitionsRequest, duplicates map[stri
 	if req.ValidateOnly {
 		return errs
 	}
-	growth.report()
+	growth.report(c.owner())
 	for i, t := range grown {
 		if errs[i] != nil {
 			continue

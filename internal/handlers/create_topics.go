@@ -52,7 +52,7 @@ func (c *call) createAll(req *message.CreateTopicsRequest, duplicates map[string
 	if req.ValidateOnly {
 		return topics, errs
 	}
-	growth.report()
+	growth.report(c.owner())
 	for i, t := range topics {
 		if errs[i] != nil {
 			continue

@@ -38,7 +38,7 @@ func (c *call) setGroupConfigs(d *metadata.Draft, name string, configs map[strin
 	growth := metadata.GroupConfigBytes(name, configs) - metadata.GroupConfigBytes(name, d.GroupOverrides(name))
 	// The draft rejects what exceeds the whole budget, with a more detailed message.
 	rejection := planned.Probe(tenant.GroupConfigs, growth)
-	if rejection.Report() != nil && rejection.Cause != tenant.Full {
+	if rejection.For(c.owner()).Report() != nil && rejection.Cause != tenant.Full {
 		return rejection
 	}
 	if len(configs) > 0 {

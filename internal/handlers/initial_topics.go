@@ -24,7 +24,7 @@ func (h *Handlers) CreateInitialTopics(ctx context.Context, topics []InitialTopi
 	for _, t := range topics {
 		growth := partitionGrowth{partitions: h.Partitions}
 		_, err := h.Metadata.Update(ctx, func(d *metadata.Draft) error { return t.addTo(d, &growth) })
-		growth.report()
+		growth.report(tenant.Owner{})
 		switch {
 		case err == nil:
 			h.log.Info("topic created", zap.String("topic", t.Name), zap.Int32("partitions", t.Partitions), zap.String("why", "create.topics"))

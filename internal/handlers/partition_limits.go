@@ -40,7 +40,7 @@ func (g *partitionGrowth) add(change metadata.Change) error {
 }
 
 // report counts and logs the rejections of the latest run.
-func (g *partitionGrowth) report() { g.plan.Report() }
+func (g *partitionGrowth) report(client tenant.Owner) { g.plan.Report(client) }
 
 // maxPartitionsPerRequest is Kafka's limit (KAFKA-17870). It applies only to a client with
 // a mutation quota, which would otherwise let one request of any size pass.

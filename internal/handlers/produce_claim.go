@@ -36,7 +36,7 @@ func (p *produceCall) claimAll(req *message.ProduceRequest) {
 		var rejection *tenant.Rejection
 		err := plan.Check(t.Name, writer, int64(recordBytes(requested)))
 		if errors.As(err, &rejection) && rejection.Cause != tenant.Full { // the log reports a full disk
-			p.claims[t.ID] = rejection.Report()
+			p.claims[t.ID] = rejection.For(writer).Report()
 			continue
 		}
 		plan.Accept()

@@ -23,6 +23,7 @@ type AppendOptions struct {
 	Waiter             record.Waiter
 	Together           int          // see storage.AppendOptions
 	Writer             turns.Tenant // likewise
+	Client             tenant.Owner // for the log line of a rejection
 
 	Recompression *record.Budget // may be nil
 	// AdmitGrowth, if set, is called before a batch is appended that recompression has more than
@@ -59,7 +60,7 @@ func (p *Partition) validateAndAppend(
 
 // append appends a validated batch if the limits of the topic's tenant allow it.
 func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.AppendOptions) (storage.Appended, error) {
-	rejection := p.holding.Probe(tenant.Storage, int64(len(b)))
+	rejection := p.holding.Probe(tenant.Storage, int64(len(b))).For(o.Client)
 	// The log decides on a full disk, because it has the latest reading.
 	diskFull := rejection != nil && rejection.Cause == tenant.Full
 	// Tombstones are how a tenant at its limit makes a compacted topic shrink.

@@ -173,8 +173,17 @@ func (h *Holding) add(r Resource, n int64) {
 }
 
 // Reserve adds n unless a rule rejects it. Concurrent calls cannot overshoot. A rejection is
-// counted and logged, and the error is a *Rejection.
-func (h *Holding) Reserve(r Resource, n int64) error { return h.TryReserve(r, n).Report() }
+// counted and logged as that of the owner, and the error is a *Rejection.
+func (h *Holding) Reserve(r Resource, n int64) error {
+	rejection := h.TryReserve(r, n)
+	if rejection == nil {
+		return nil
+	}
+	h.mu.Lock()
+	owner := h.owner
+	h.mu.Unlock()
+	return rejection.For(owner).Report()
+}
 
 // TryReserve is Reserve that leaves the call of Report to the caller, as Probe does.
 func (h *Holding) TryReserve(r Resource, n int64) *Rejection {

@@ -37,6 +37,7 @@ func (p *Plan) Check(topic string, creator Owner, n int64) error {
 	p.checked, p.checkedAmount = a, n
 	rejection := l.probe(a, !unlimited, r, n, p.accepted[a], p.total)
 	if rejection != nil {
+		rejection.topic = topic
 		p.rejections = append(p.rejections, rejection)
 	}
 	if rejection.Enforced() {
@@ -53,12 +54,12 @@ func (p *Plan) Accept() {
 	}
 }
 
-// Report counts and logs the rejections of all checks.
-func (p *Plan) Report() {
+// Report counts and logs the rejections of all checks, as those of a client's request.
+func (p *Plan) Report(client Owner) {
 	if p == nil {
 		return
 	}
 	for _, rejection := range p.rejections {
-		_ = rejection.Report() // Check has returned it
+		_ = rejection.For(client).Report() // Check has returned it
 	}
 }

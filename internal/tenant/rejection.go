@@ -38,6 +38,8 @@ type Rejection struct {
 	wanted, excess int64 // the growth, and its part above the limit
 	ledger         *Ledger
 	account        *account
+	topic          string // for the log; empty for other state
+	client         Owner  // likewise; zero if unknown
 }
 
 // Probe returns the objection to adding n of r, or nil. It neither counts nor logs, so a
@@ -46,7 +48,19 @@ func (h *Holding) Probe(r Resource, n int64) *Rejection {
 	if h == nil || n <= 0 {
 		return nil
 	}
-	return h.ledger.probe(h.account.Load(), !h.unlimited.Load(), r, n, 0, 0)
+	j := h.ledger.probe(h.account.Load(), !h.unlimited.Load(), r, n, 0, 0)
+	if j != nil && h.isTopic {
+		j.topic = h.name
+	}
+	return j
+}
+
+// For makes Report name the client that asked for the growth. It returns j, which may be nil.
+func (j *Rejection) For(client Owner) *Rejection {
+	if j != nil {
+		j.client = client
+	}
+	return j
 }
 
 // probe is Probe for an account. planned and plannedByAll are additions of the tenant and
@@ -184,6 +198,12 @@ func (j *Rejection) log(details []zap.Field) {
 	}
 	fields := []zap.Field{zap.String("tenant", tenant), zap.Stringer("resource", j.Resource),
 		zap.Int64("used", j.Used), zap.Int64("limit", j.Limit), limit.Suppressed(suppressed)}
+	if !j.client.IsZero() {
+		fields = append(fields, zap.Stringer("principal", kafka.User(j.client.User)), zap.String("client_id", j.client.ClientID))
+	}
+	if j.topic != "" {
+		fields = append(fields, zap.String("topic", kafka.TruncateName(j.topic)))
+	}
 	fields = append(fields, details...)
 	switch {
 	case j.Observed:

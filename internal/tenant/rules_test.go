@@ -176,7 +176,7 @@ func TestPlanCountsAcceptedAdditionsForTheirTenant(t *testing.T) {
 				plan.Accept()
 			}
 		}
-		plan.Report()
+		plan.Report(Owner{})
 		if got := n.status(n.etl.account.Load()).Counters.Rejections[Partitions]; got != 1 {
 			t.Errorf("observe=%v: got %d rejections of the pool, want 1", observe, got)
 		}

@@ -106,7 +106,7 @@ func (c *Coordinator) Init(
 		}
 		s.claim(e, client)
 		if !e.state.exists() {
-			if err := s.reserveID(now, e); err != nil {
+			if err := s.reserveID(now, e, client); err != nil {
 				return err
 			}
 		}
@@ -179,7 +179,7 @@ func (c *Coordinator) Add(ctx context.Context, now time.Time, id string, p kafka
 			return nil
 		}
 		s.claim(e, client)
-		if err := s.reserve(now, e, tenant.Transactions, added.bytes); err != nil {
+		if err := s.reserve(now, e, client, tenant.Transactions, added.bytes); err != nil {
 			return err
 		}
 		err := s.register(now, e, added.list)

@@ -54,23 +54,23 @@ func (s *shard) charge(e *entry) {
 }
 
 // reserveID reserves a new ID. If the ID is not written, remove releases the reservation.
-func (s *shard) reserveID(now time.Time, e *entry) error {
-	if err := s.countID(now, e); err != nil {
+func (s *shard) reserveID(now time.Time, e *entry, client tenant.Owner) error {
+	if err := s.countID(now, e, client); err != nil {
 		return err
 	}
-	if err := s.reserve(now, e, tenant.TransactionalIDBytes, e.idSize()); err != nil {
+	if err := s.reserve(now, e, client, tenant.TransactionalIDBytes, e.idSize()); err != nil {
 		return err
 	}
-	return s.reserve(now, e, tenant.Transactions, e.idSize())
+	return s.reserve(now, e, client, tenant.Transactions, e.idSize())
 }
 
 // countID applies max_transactional_ids to a new ID. An ID that replaces an idle one is not
 // growth, so it is allowed even above the limit. Expiring IDs until the total fits could take
 // all that this broker has and still fail, because the total includes other brokers.
-func (s *shard) countID(now time.Time, e *entry) error {
+func (s *shard) countID(now time.Time, e *entry, client tenant.Owner) error {
 	rejection := e.holding.TryReserve(tenant.TransactionalIDs, 1)
 	if !rejection.Enforced() || !s.opts.idle.expireOne(now, demand{Rejection: rejection}, s.opts.MaxTimeout) {
-		return s.report(e, rejection)
+		return s.report(e, client, rejection)
 	}
 	if e.holding.TryReserve(tenant.TransactionalIDs, 1).Enforced() {
 		e.holding.Add(tenant.TransactionalIDs, 1)
@@ -81,7 +81,7 @@ func (s *shard) countID(now time.Time, e *entry) error {
 }
 
 // reserve charges an entry for its growth in advance. It expires idle IDs if necessary.
-func (s *shard) reserve(now time.Time, e *entry, r tenant.Resource, n int64) error {
+func (s *shard) reserve(now time.Time, e *entry, client tenant.Owner, r tenant.Resource, n int64) error {
 	rejection := e.holding.TryReserve(r, n)
 	forMinimum := false // stays set, whatever the tenant's concurrent requests reserve meanwhile
 	for rejection.Enforced() {
@@ -93,7 +93,7 @@ func (s *shard) reserve(now time.Time, e *entry, r tenant.Resource, n int64) err
 		}
 		rejection = e.holding.TryReserve(r, n)
 	}
-	return s.report(e, rejection)
+	return s.report(e, client, rejection)
 }
 
 // withinMinimum reports whether the tenant of an entry, which is counted already, stays within
@@ -104,11 +104,11 @@ func (e *entry) withinMinimum(n int64) bool {
 }
 
 // report counts and logs a rejection, which may be nil, and returns it if it is enforced.
-func (s *shard) report(e *entry, rejection *tenant.Rejection) error {
+func (s *shard) report(e *entry, client tenant.Owner, rejection *tenant.Rejection) error {
 	if rejection == nil {
 		return nil
 	}
-	return rejection.Report(zap.String("transactional_id", kafka.TruncateName(e.id)),
+	return rejection.For(client).Report(zap.String("transactional_id", kafka.TruncateName(e.id)),
 		zap.Int64("bytes_allowed", s.opts.Tenants.BudgetSize(rejection.Resource)))
 }
 
