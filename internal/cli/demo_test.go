@@ -47,12 +47,12 @@ func TestDemoServesTenantsUntilCanceled(t *testing.T) {
 	}
 	bob := sharedBroker{t: t, address: started.Address, login: started.Bob}
 	bob.must("quota set --user bob produce=1MiB")
-	bob.want("topic list", `bank\.orders .* bank\n`, `demo-alice .* -\n`, `shop\.orders .* shop\n`)
+	bob.want("topic list", `bank\.orders .* bank +\S+ \w*B\n`, `demo-alice .* - +\S+ \w*B\n`, `shop\.orders .* shop +\S+ \w*B\n`)
 	if len(started.Namespaces) != 2 {
 		t.Errorf("got the namespaces %v, want two", started.Namespaces)
 	}
 	for _, team := range started.Namespaces {
-		sharedBroker{t: t, address: started.Address, login: team.Path}.want("topic list", `^TOPIC .*\norders +1 +1\n$`)
+		sharedBroker{t: t, address: started.Address, login: team.Path}.want("topic list", `^TOPIC .*\norders +1 +1 +\S+ \w*B\n$`)
 	}
 	cancel()
 	if code := <-done; code != exit.OK {

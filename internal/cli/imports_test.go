@@ -29,7 +29,7 @@ func TestTeamsShareATopic(t *testing.T) {
 	ads.must("topic create own")
 	target := b.createTenant("copy", "--namespace")
 	target.must("topic copy --all --from-command-config DIR/ads.properties --from-bootstrap " + b.address)
-	target.want("topic list", `REPLICAS\nown [^\n]*\n$`)
+	target.want("topic list", `REPLICAS +SIZE\nown [^\n]*\n$`)
 
 	web.want("topic describe events", "imported by tenant ads")
 	b.want("tenant delete web --delete-data --dry-run", `user ads would lose read, describe rights on topic web\.events`)

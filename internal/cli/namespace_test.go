@@ -120,8 +120,8 @@ func TestOperatorSeesFullNamesWithTheirTenant(t *testing.T) {
 	shop.must("group reset billing --topic orders --to 0 --yes")
 	b.createTenant("bank", "--prefix b-").must("topic create b-orders")
 
-	b.want("topic list", `REPLICAS +TENANT\nb-orders .* bank\npublic .* -\nshop\.orders .* shop\n`)
-	b.want("topic list -o json", `"name":"public"[^}]*"replication_factor":1}`, `"name":"shop.orders"[^}]*"tenant":"shop"}`)
+	b.want("topic list", `REPLICAS +TENANT +SIZE\nb-orders .* bank +0 B\npublic .* - +0 B\nshop\.orders .* shop +0 B\n`)
+	b.want("topic list -o json", `"name":"public"[^}]*"replication_factor":1,"size_bytes":0}`, `"name":"shop.orders"[^}]*"tenant":"shop","size_bytes":0}`)
 	b.want("topic describe shop.orders", `^topic shop\.orders: .*, owned by tenant shop\n`)
 	b.want("topic describe shop.orders -o json", `"tenant":"shop"`)
 	b.wantWithout("topic describe public -o json", "tenant")

@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,8 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/input/bytesize"
+	"kaasd/internal/input/duration"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
@@ -76,7 +79,18 @@ func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *st
 	}
 	a.printTenantStatus(t, status)
 	a.printFileDifferences(t, file)
+	if f := tenantadmin.ForecastStorage(ctx, cluster, t, status); f != nil {
+		a.noteForecast(t, f)
+	}
 	return nil
+}
+
+func (a *app) noteForecast(t *stored.Tenant, f *tenantadmin.Forecast) {
+	a.note("note: at %s, tenant %s reaches its max_storage in %s, before the default retention of topic %s frees enough",
+		formatRate("produce", f.Rate), t.Name, duration.Approx(f.Left), f.Topic)
+	a.note("to delete its old records sooner: kaasd topic alter %s --config retention.ms=%s",
+		textfile.ShellQuote(f.Topic), duration.Approx(f.Retention))
+	a.note("or the operator sets the tenant's total_retention, to at most %s", bytesize.Approx(float64(f.Limit/2)))
 }
 
 func (a *app) printTenantStatus(t *stored.Tenant, s tenantadmin.Status) {
@@ -116,6 +130,10 @@ func formatShare(share float64) string {
 	return fmt.Sprintf("%.0f%%", 100*share)
 }
 
+func lastThrottled(at time.Time) string {
+	return "last throttled " + duration.Approx(max(time.Since(at), 0)) + " ago" // the broker's clock can be ahead
+}
+
 func applicationName(name string) string { return cmp.Or(name, `""`) }
 
 func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
@@ -136,6 +154,8 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		var state []string
 		if r.ThrottledShare > 0 {
 			state = append(state, "throttled "+formatShare(r.ThrottledShare)+" of the time")
+		} else if r.LastThrottledAt != nil {
+			state = append(state, lastThrottled(*r.LastThrottledAt))
 		}
 		if r.Share > 0 {
 			state = append(state, "share of the broker total: "+formatRate(r.Quota, r.Share))
@@ -204,6 +224,8 @@ func tenantApplicationRows(s tenantadmin.Status) [][]string {
 		}
 		if a.ThrottledBy != nil {
 			state = append(state, "throttled "+formatShare(a.ThrottledShare)+" by "+describeThrottle(*a.ThrottledBy))
+		} else if a.LastThrottledAt != nil {
+			state = append(state, lastThrottled(*a.LastThrottledAt))
 		}
 		if w := a.Waiting; w.Share > 0 {
 			state = append(state, "waiting "+formatShare(w.Share)+" for the broker's "+w.For)

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -33,4 +35,40 @@ func TestDescribeNamesAWait(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+}
+
+func TestDescribeSaysWhenAThrottleWas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		past := new(time.Now().Add(-71 * time.Second))
+		s := tenantadmin.Status{
+			Rates: []stored.RateStatus{
+				{LastThrottledAt: past},
+				{LastThrottledAt: past, ThrottledShare: 0.5},
+				{LastThrottledAt: new(time.Now().Add(time.Minute))},
+				{},
+			},
+			Applications: []stored.ApplicationStatus{{LastThrottledAt: past}, {}},
+		}
+		var got []string
+		for _, row := range append(tenantLimitRows(&stored.Tenant{}, s)[1:], tenantApplicationRows(s)[1:]...) {
+			got = append(got, row[len(row)-1])
+		}
+		const earlier = "last throttled 1m11s ago"
+		want := []string{earlier, "throttled 50% of the time", "last throttled 0s ago", "-", earlier, "-"}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	})
+}
+
+func TestStatusHasTheTimeOfTheLastThrottle(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	shop := b.createTenant("shop", "--namespace --produce 1KiB")
+	bank := b.createTenant("bank", "--namespace --produce 1KiB")
+	producer := shop.background("perf produce --topic orders --client-id cart --duration 10m")
+	awaitText(t, func() string { return shop.must("tenant describe -o json") }, `"application":"cart"[^{]*{[^{]*"last_throttled_at"`)
+	producer.stop()
+	shop.want("tenant describe -o json", `"rates":\[{"quota":"produce"[^}]*"last_throttled_at"`)
+	bank.wantWithout("tenant describe -o json", "last_throttled_at")
 }

@@ -30,7 +30,7 @@ type topicCommand struct {
 
 func newTopic(a *app) *cobra.Command {
 	t := &topicCommand{app: a}
-	list := &cobra.Command{Use: "list", Short: "list topics, except internal ones", Args: noArgs, RunE: t.list}
+	list := &cobra.Command{Use: "list", Short: "list topics with their sizes, except internal ones", Args: noArgs, RunE: t.list}
 	create := &cobra.Command{
 		Use: "create NAME...", Short: "create topics", Args: atLeastOne("NAME"), RunE: t.create,
 		Example: "  kaasd topic create orders --partitions 3 --config retention.ms=1d --config retention.bytes=1GiB",
@@ -60,7 +60,7 @@ func (t *topicCommand) list(c *cobra.Command, _ []string) error {
 		return err
 	}
 	defer cluster.Close()
-	topics, err := cluster.Topics(c.Context())
+	topics, err := cluster.TopicsWithSizes(c.Context())
 	if err != nil {
 		return err
 	}
@@ -80,9 +80,21 @@ func (t *topicCommand) list(c *cobra.Command, _ []string) error {
 			rows = append(rows, []string{topic.Name, fmt.Sprint(topic.Partitions), fmt.Sprint(topic.Replicas)})
 			tenants = append(tenants, topic.Tenant)
 		}
-		output.Table(t.out, "", withTenantColumn(rows, tenants))
+		output.Table(t.out, "", withSizeColumn(withTenantColumn(rows, tenants), topics))
 	}
 	return nil
+}
+
+// withSizeColumn appends a column to a table with a header, unless no size is known.
+func withSizeColumn(rows [][]string, topics []client.Topic) [][]string {
+	if !slices.ContainsFunc(topics, func(t client.Topic) bool { return t.Size != nil }) {
+		return rows
+	}
+	rows[0] = append(rows[0], "SIZE")
+	for i, t := range topics {
+		rows[i+1] = append(rows[i+1], sizeOrDash(t.Size))
+	}
+	return rows
 }
 
 const configUsage = "topic config as `KEY=VALUE`, such as retention.ms=1d or segment.bytes=100MiB; may be repeated"

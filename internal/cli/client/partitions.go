@@ -141,8 +141,26 @@ func (c *Cluster) TopicConfigs(ctx context.Context, topic string) ([]TopicConfig
 	if r := resources[0]; r.Err != nil {
 		return nil, c.rejection(request, r.Err, r.ErrMessage)
 	}
+	return sortedConfigs(resources[0]), nil
+}
+
+// ConfigsOfTopics is TopicConfigs for several topics, by name. A topic with an error has none.
+func (c *Cluster) ConfigsOfTopics(ctx context.Context, topics []Topic) map[string][]TopicConfig {
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	resources, _ := c.admin().DescribeTopicConfigs(ctx, names...)
+	configs := map[string][]TopicConfig{}
+	for _, r := range resources {
+		configs[r.Name] = sortedConfigs(r)
+	}
+	return configs
+}
+
+func sortedConfigs(r kadm.ResourceConfig) []TopicConfig {
 	var configs []TopicConfig
-	for _, config := range resources[0].Configs {
+	for _, config := range r.Configs {
 		source := "broker"
 		switch config.Source {
 		case kmsg.ConfigSourceDynamicTopicConfig:
@@ -153,7 +171,7 @@ func (c *Cluster) TopicConfigs(ctx context.Context, topic string) ([]TopicConfig
 		configs = append(configs, TopicConfig{config.Key, config.MaybeValue(), source})
 	}
 	slices.SortFunc(configs, func(x, y TopicConfig) int { return cmp.Compare(x.Key, y.Key) })
-	return configs, nil
+	return configs
 }
 
 // FindConfig returns the config with the given key, or the zero value.

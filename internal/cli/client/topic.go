@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,19 +16,61 @@ type Topic struct {
 	Name       string `json:"name"`
 	Partitions int32  `json:"partitions"`
 	Replicas   int16  `json:"replication_factor"`
-	Tenant     string `json:"tenant,omitempty"` // set only for output
+	Tenant     string `json:"tenant,omitempty"`     // set only for output
+	Size       *int64 `json:"size_bytes,omitempty"` // of one replica; see TopicsWithSizes
 }
 
 // Topics returns the topics that the client may describe, sorted by name. It omits
 // internal topics.
 func (c *Cluster) Topics(ctx context.Context) ([]Topic, error) {
+	topics, _, err := c.listTopics(ctx)
+	return topics, err
+}
+
+// TopicsWithSizes is Topics with the size of each topic whose leaders all report theirs in time.
+func (c *Cluster) TopicsWithSizes(ctx context.Context) ([]Topic, error) {
+	topics, details, err := c.listTopics(ctx)
+	if err != nil || len(topics) == 0 {
+		return topics, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sizesTimeout)
+	defer cancel()
+	dirs, _ := c.admin().DescribeAllLogDirs(ctx, nil) // many logins and some brokers give no sizes
+	for i := range topics {
+		topics[i].Size = sizeOnLeaders(details[topics[i].Name], dirs)
+	}
+	return topics, nil
+}
+
+// sizesTimeout keeps a broker that is down from delaying a list for long.
+const sizesTimeout = 5 * time.Second
+
+// sizeOnLeaders returns nil unless dirs has every partition of the topic.
+func sizeOnLeaders(topic kadm.TopicDetail, dirs kadm.DescribedAllLogDirs) *int64 {
+	var size int64
+	found := 0
+	for _, p := range topic.Partitions {
+		for _, dir := range dirs[p.Leader] {
+			if stored, ok := dir.Topics[topic.Topic][p.Partition]; ok && !stored.IsFuture {
+				size += stored.Size
+				found++
+			}
+		}
+	}
+	if found != len(topic.Partitions) {
+		return nil
+	}
+	return &size
+}
+
+func (c *Cluster) listTopics(ctx context.Context) ([]Topic, kadm.TopicDetails, error) {
 	// The option bypasses kgo's cache, which lacks new topics and lists unknown ones that were requested.
 	details, err := c.admin().ListTopics(kadm.WithAuthorizedOps(ctx))
 	topics := []Topic{}
 	for _, d := range details.Sorted() {
 		topics = append(topics, Topic{Name: d.Topic, Partitions: int32(len(d.Partitions)), Replicas: int16(d.Partitions.NumReplicas())})
 	}
-	return topics, c.RequestError("the request to list topics", err)
+	return topics, details, c.RequestError("the request to list topics", err)
 }
 
 // CreateTopic creates a topic with optional configuration overrides.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -156,6 +157,7 @@ func (s *Status) add(part stored.Status) {
 			sum.Rate += r.Rate
 			sum.Share += r.Share
 			sum.ThrottledShare = max(sum.ThrottledShare, r.ThrottledShare)
+			sum.LastThrottledAt = latest(sum.LastThrottledAt, r.LastThrottledAt)
 			sum.UsedMostBy = cmp.Or(sum.UsedMostBy, r.UsedMostBy)
 		})
 	}
@@ -177,6 +179,13 @@ func (s *Status) add(part stored.Status) {
 	}
 }
 
+func latest(x, y *time.Time) *time.Time {
+	if x != nil && y != nil && y.After(*x) {
+		return y
+	}
+	return cmp.Or(x, y)
+}
+
 func fairPart(r stored.ResourceStatus) float64 {
 	return float64(r.FairUsed) / float64(max(r.FairLimit, 1))
 }
@@ -194,6 +203,7 @@ func (s *Status) addApplication(a stored.ApplicationStatus) {
 		sum.Connections += a.Connections
 		sum.ProduceRate += a.ProduceRate
 		sum.FetchRate += a.FetchRate
+		sum.LastThrottledAt = latest(sum.LastThrottledAt, a.LastThrottledAt)
 		sum.RejectedFor = cmp.Or(sum.RejectedFor, a.RejectedFor)
 		sum.Waiting = sum.Waiting.Overlap(a.Waiting)
 		if a.ThrottledShare > sum.ThrottledShare {

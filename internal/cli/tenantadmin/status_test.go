@@ -2,6 +2,7 @@ package tenantadmin
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -73,5 +74,19 @@ func TestLongestWaitStandsForAllBrokers(t *testing.T) {
 	}
 	if sum.Waiting != want || sum.Applications[0].Waiting != want {
 		t.Errorf("got %v, and %v for the application, want %v", sum.Waiting, sum.Applications[0].Waiting, want)
+	}
+}
+
+func TestStatusKeepsTheLatestThrottle(t *testing.T) {
+	want := new(time.Unix(200, 0))
+	sum := newStatus()
+	for _, at := range []*time.Time{nil, new(time.Unix(100, 0)), want, new(time.Unix(150, 0)), nil} {
+		sum.add(stored.Status{
+			Rates:        []stored.RateStatus{{LastThrottledAt: at}},
+			Applications: []stored.ApplicationStatus{{LastThrottledAt: at}},
+		})
+	}
+	if rate, application := sum.Rates[0].LastThrottledAt, sum.Applications[0].LastThrottledAt; rate != want || application != want {
+		t.Errorf("got %v and %v, want %v", rate, application, want)
 	}
 }

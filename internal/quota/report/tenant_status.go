@@ -35,7 +35,7 @@ func (r TenantReports) Status() stored.Status {
 	if request := r.Pool.Request; request != nil {
 		s.Rates = append(s.Rates, stored.RateStatus{
 			Quota: model.Request.String(), Rate: request.Percent, Limit: request.Limit, PerBroker: r.Clustered,
-			ThrottledShare: request.ThrottledShare,
+			ThrottledShare: request.ThrottledShare, LastThrottledAt: request.LastThrottledAt,
 		})
 	}
 	return s
@@ -54,7 +54,10 @@ func (c *ClientUsage) Traffic(quota string) *ClientTraffic {
 
 func (r TenantReports) byteRate(k model.Kind, shared SharedStatus) stored.RateStatus {
 	quota := k.String()
-	s := stored.RateStatus{Quota: quota, Rate: shared.Rate, Share: shared.Share, ThrottledShare: shared.ThrottledShare}
+	s := stored.RateStatus{
+		Quota: quota, Rate: shared.Rate, Share: shared.Share,
+		ThrottledShare: shared.ThrottledShare, LastThrottledAt: shared.LastThrottledAt,
+	}
 	if shared.Limit != nil {
 		s.Limit = *shared.Limit
 		s.PerBroker = r.Clustered && !r.ClusterWide
@@ -115,7 +118,7 @@ func (r TenantReports) applications() []stored.ApplicationStatus {
 		s := stored.ApplicationStatus{
 			User: c.User, Application: c.Application, Clients: c.Clients, Connections: c.Connections,
 			ProduceRate: c.Produce.Rate, FetchRate: c.Fetch.Rate, ThrottledShare: c.ThrottledShare, ThrottledBy: throttledBy(&c),
-			Waiting: c.Waiting,
+			LastThrottledAt: c.LastThrottledAt, Waiting: c.Waiting,
 		}
 		if c.Clients == 1 && strings.HasPrefix(c.Application, "*") {
 			s.ClientID = c.ClientID

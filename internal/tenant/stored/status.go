@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"slices"
+	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
@@ -49,6 +50,8 @@ type RateStatus struct {
 	// ThrottledShare is the part of the window, from 0 to 1, in which Limit muted a
 	// connection. Take the maximum.
 	ThrottledShare float64 `json:"throttled_share,omitempty"`
+	// LastThrottledAt is when Limit last muted a connection. Take the latest.
+	LastThrottledAt *time.Time `json:"last_throttled_at,omitempty"`
 	// UsedMostBy is set while Limit or Share throttles a byte rate. For several brokers, add
 	// up Applications and take the busiest.
 	UsedMostBy *HeaviestApplication `json:"used_most_by,omitempty"`
@@ -103,6 +106,8 @@ type ApplicationStatus struct {
 	// was muted. Take the maximum, and the ThrottledBy that goes with it.
 	ThrottledShare float64      `json:"throttled_share,omitempty"`
 	ThrottledBy    *ThrottledBy `json:"throttled_by,omitempty"`
+	// LastThrottledAt is when any limit last muted one of the clients. Take the latest.
+	LastThrottledAt *time.Time `json:"last_throttled_at,omitempty"`
 	// Waiting is the longest wait of any client for a turn. Take the one with the largest share.
 	Waiting turns.Waiting `json:"waiting,omitzero"`
 	// RejectedFor is the resource, such as storage, for which a request was rejected within

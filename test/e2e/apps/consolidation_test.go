@@ -75,5 +75,5 @@ func TestMigrationIntoNamespaces(t *testing.T) {
 		member.produce(records("orders", "key", name+" on kaasd")...)
 		member.wantNext(member.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")), name+" on kaasd")
 	}
-	operator.wantOutput("topic list", true, `(?s)bank\.orders +3 +1 +bank\n.*shop\.orders +3 +1 +shop\n`)
+	operator.wantOutput("topic list", true, `(?s)bank\.orders +3 +1 +bank +\S+ \w*B\n.*shop\.orders +3 +1 +shop +\S+ \w*B\n`)
 }
