@@ -81,6 +81,8 @@ type Config struct {
 	// Holding is the topic's account, to which the log adds its bytes and producers. It is
 	// nil for the broker's own logs.
 	Holding *tenant.Holding
+	// Total is the total retention that covers the topic. It may be nil.
+	Total *Total
 
 	// Strict makes recovery fail instead of dropping data that may have been
 	// acknowledged, and lets the log use the disk reserve. The metadata log
@@ -181,6 +183,13 @@ type Log interface {
 	// Reclaim frees space ahead of schedule. It applies retention, and has a compacted log
 	// cleaned up to its end. The work may continue after it returns.
 	Reclaim(ctx context.Context)
+
+	// Shrink deletes the oldest segments once, as a retention.bytes of keep would, and returns their
+	// size. It spares the newest segment, and all records from the last stable offset on.
+	//
+	// After its waits for other work on the log, it calls proceed, and deletes nothing if that
+	// returns false. proceed must not call the log. Shrink logs its own failures.
+	Shrink(ctx context.Context, keep int64, proceed func() bool) (deleted int64)
 }
 
 // Producer is an idempotent producer that has written to a log.

@@ -1,6 +1,10 @@
 package storage
 
-import "kaasd/internal/tenant"
+import (
+	"sync/atomic"
+
+	"kaasd/internal/tenant"
+)
 
 // SegmentOverhead is what a segment counts against its tenant besides its batches. It stands
 // for the index files and their partly used blocks, which dominate in tiny segments.
@@ -54,18 +58,35 @@ const (
 	minEarlyRollBytes = 2 * SegmentOverhead
 )
 
+// Total is what a log knows of a total retention. It only keeps segments small, and deletes nothing.
+type Total struct {
+	Bytes atomic.Int64 // 0 unless a total covers the log
+	Used  atomic.Int64 // by all logs that it covers, when they were last measured
+}
+
+// segmentsPerTotal bounds the part of a total retention that one segment holds.
+const segmentsPerTotal = 64
+
 // SegmentLimit returns the size that a segment with several batches may reach, in a log that
 // has logBytes.
 func (c *Config) SegmentLimit(logBytes int64) int64 {
-	if c.Holding.Fill(tenant.Storage) < earlyRollFill {
-		return c.SegmentBytes
+	limit := c.SegmentBytes
+	fill := c.Holding.Fill(tenant.Storage)
+	if c.Total != nil {
+		if total := c.Total.Bytes.Load(); total > 0 {
+			limit = min(limit, total/segmentsPerTotal)
+			fill = max(fill, float64(c.Total.Used.Load())/float64(total))
+		}
+	}
+	if fill < earlyRollFill {
+		return limit
 	}
 	least := int64(earlyRollBytes)
 	if c.RetentionBytes >= 0 {
 		least = min(least, max(c.RetentionBytes/2, minEarlyRollBytes))
 		logBytes = min(logBytes, c.RetentionBytes)
 	}
-	return min(c.SegmentBytes, max(logBytes/earlyRollParts, least))
+	return min(limit, max(logBytes/earlyRollParts, least))
 }
 
 // ShortOfSpace reports whether the log's tenant is so close to its limit of storage that

@@ -15,3 +15,12 @@ func (l *Log) countUsage() {
 // Reclaim implements storage.Log. The tail needs no call, because checkpointDue follows
 // Config.NeedsSpace.
 func (l *Log) Reclaim(context.Context) { l.archive.Reclaim() }
+
+// Shrink implements storage.Log.
+func (l *Log) Shrink(ctx context.Context, keep int64, proceed func() bool) (deleted int64) {
+	_, offsets, err := l.snapshot()
+	if err != nil {
+		return 0
+	}
+	return l.archive.Shrink(ctx, keep, offsets.LastStable, proceed)
+}

@@ -199,11 +199,11 @@ func (l *Log) appendError(err error) error {
 func (l *Log) warnFull(err error) {
 	var e *reserveError
 	if !errors.As(err, &e) || e.reserve == 0 || l.store.o.InMemory {
-		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)",
+		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)"+totalAdvice,
 			zap.String("dir", l.store.o.Dir), zap.Error(err))
 		return
 	}
-	l.logger().Warn("rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)",
+	l.logger().Warn("rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)"+totalAdvice,
 		zap.String("dir", l.store.o.Dir), zap.Int64("free_bytes", e.free), zap.Int64("reserve_bytes", e.reserve), zap.Int64("write_bytes", e.need))
 }
 

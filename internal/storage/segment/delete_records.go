@@ -73,6 +73,12 @@ func (l *Log) advanceStart(offset int64) {
 // deleteSegmentsBelow deletes the committed, sealed segments that end at or before
 // offset. After a failure, the next retention pass or startup tries again.
 func (l *Log) deleteSegmentsBelow(offset int64) {
+	l.deleteSegmentsIf(offset, func() bool { return true })
+}
+
+// deleteSegmentsIf is deleteSegmentsBelow that asks proceed after its sync. It returns the size
+// of the segments that have left the log.
+func (l *Log) deleteSegmentsIf(offset int64, proceed func() bool) (deleted int64) {
 	l.syncMu.Lock() // keep a sync from writing the index of a deleted segment
 	defer l.syncMu.Unlock()
 	l.mu.Lock()
@@ -82,15 +88,26 @@ func (l *Log) deleteSegmentsBelow(offset int64) {
 	}
 	l.mu.Unlock()
 	if n == 0 {
-		return
+		return 0
 	}
 	// This writes the snapshots of sealed segments. It logs its errors, and a full disk
 	// must not prevent the deletion.
 	_ = l.syncLocked(false)
 	if l.failed.Load() != nil { // after Delete, the paths may belong to a new topic
-		return
+		return 0
 	}
-	err := l.deleteSegments(list, n)
+	if !proceed() {
+		return 0
+	}
+	l.reportDeletion(l.deleteSegments(list, n))
+	if l.start.Load() < list[n].base {
+		return 0
+	}
+	return sizeOf(list[:n])
+}
+
+// reportDeletion counts and logs an error of deleteSegments.
+func (l *Log) reportDeletion(err error) {
 	if err == nil || l.failed.Load() != nil {
 		return
 	}

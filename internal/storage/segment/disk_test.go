@@ -45,9 +45,9 @@ func TestDiskReserveIsLogged(t *testing.T) {
 	}
 	stop(t, s)
 	want := []logLine{
-		{"rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)",
+		{"rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)" + totalAdvice,
 			map[string]any{"topic": "orders", "partition": int32(0), "dir": "/data", "free_bytes": int64(1020), "reserve_bytes": int64(1000), "write_bytes": int64(len(b))}},
-		{"writes will be rejected: free space is below log.disk.reserve (free disk space or lower the reserve)",
+		{"writes will be rejected: free space is below log.disk.reserve (free disk space or lower the reserve)" + totalAdvice,
 			map[string]any{"dir": "/data", "free_bytes": int64(999), "reserve_bytes": int64(1000)}},
 	}
 	var got []logLine
@@ -107,7 +107,7 @@ func TestFullDiskIsLogged(t *testing.T) {
 	}
 	c.Fail(nil)
 	stop(t, s)
-	if n := logs.FilterMessage("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)").Len(); n != 1 {
+	if n := logs.FilterMessage("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)" + totalAdvice).Len(); n != 1 {
 		t.Errorf("logged %d times, want 1: %v", n, logs.All())
 	}
 }

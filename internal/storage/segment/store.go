@@ -223,7 +223,7 @@ func (s *Store) warnIfLowOnSpace() {
 	if err != nil || free >= reserve {
 		return
 	}
-	s.log.Warn("writes will be rejected: free space is below log.disk.reserve (free disk space or lower the reserve)",
+	s.log.Warn("writes will be rejected: free space is below log.disk.reserve (free disk space or lower the reserve)"+totalAdvice,
 		zap.String("dir", s.o.Dir), zap.Int64("free_bytes", free), zap.Int64("reserve_bytes", reserve))
 }
 

@@ -7,6 +7,9 @@ import (
 	"kaasd/internal/fatal"
 )
 
+// totalAdvice ends each warning about a full disk.
+const totalAdvice = "; log.retention.total.bytes or a tenant's total_retention prevents this"
+
 // countUsage updates the tenant's account without loading the log. The caller holds mu.
 func (l *Log) countUsage() {
 	switch m := l.checkpointed; {
@@ -39,4 +42,25 @@ func (l *Log) Reclaim(ctx context.Context) {
 		l.rollAt(end, now)
 	}
 	l.store.cleaner.Wake()
+}
+
+// Shrink implements storage.Log.
+func (l *Log) Shrink(_ context.Context, keep int64, proceed func() bool) (deleted int64) {
+	defer fatal.OnPanic()
+	if l.ready() != nil {
+		return 0
+	}
+	stable := l.offsets().LastStable
+	list := l.segments()
+	n, remaining := 0, sizeOf(list)
+	for ; n < len(list)-1; n++ {
+		remaining -= list[n].size.Load()
+		if remaining < keep || list[n].next.Load() > stable {
+			break
+		}
+	}
+	if n == 0 {
+		return 0
+	}
+	return l.deleteSegmentsIf(list[n].base, proceed)
 }

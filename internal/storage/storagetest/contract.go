@@ -23,6 +23,7 @@ var contract = map[string]func(*fixture){
 	"OversizedBatch":          testOversizedBatch,
 	"SyncCommits":             testSyncCommits,
 	"Watch":                   testWatch,
+	"Shrink":                  testShrink,
 	"Relay":                   testRelay,
 	"Timestamps":              testTimestamps,
 	"SearchesAreCounted":      testSearchesAreCounted,
@@ -221,6 +222,41 @@ func testRelay(f *fixture) {
 	changed = f.watchWithRelay(nil)
 	f.must(f.store.Delete(partition, topicID))
 	<-changed
+}
+
+func testShrink(f *fixture) {
+	f.config.SegmentBytes = 100 // one batch each
+	f.log.Configure(f.config)
+	write := func(n int) {
+		for range n {
+			f.commit(batch("x"))
+		}
+		// A remote log shrinks only by what it has checkpointed. Deleting one record causes a checkpoint.
+		_, err := f.log.DeleteRecords(f.Context(), f.log.Offsets().Start+1)
+		f.must(err)
+		f.restart()
+	}
+	shrink := func(what string, keep int64, proceed bool, wantStart int64) {
+		f.Helper()
+		before := f.log.Size()
+		deleted := f.log.Shrink(f.Context(), keep, func() bool { return proceed })
+		equal(f, "start "+what, f.log.Offsets().Start, wantStart)
+		equal(f, "deleted bytes "+what, deleted, before-f.log.Size())
+	}
+	shrink("of an empty log", 1, true, 0)
+	write(7)
+	size := batch("x").Size()
+	shrink("without consent", 1, false, 1)
+	shrink("for a little more than four batches", 4*size+1, true, 2)
+	shrink("for four batches", 4*size, true, 3)
+
+	f.send(1, 0, 0, kafka.NoError)
+	write(3)
+	equal(f, "start after more writes", f.log.Offsets().Start, 4)
+	shrink("with an open transaction", 1, true, 7)
+	f.mark(storage.Marker{ProducerID: 1, Force: true})
+	write(1)
+	shrink("for nothing", 0, true, f.log.Offsets().End-1)
 }
 
 func testTimestamps(f *fixture) {

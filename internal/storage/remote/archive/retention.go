@@ -24,11 +24,57 @@ func (l *Log) advanceStart(ctx context.Context, offset int64) error {
 		case offset <= m.Start:
 			return errUnchanged
 		}
-		m.Start = offset
-		m.segments = m.from(offset)
-		m.Epochs = m.Epochs.TruncateStart(offset)
+		m.startAt(offset)
 		return nil
 	})
+}
+
+func (m *manifest) startAt(offset int64) {
+	m.Start = offset
+	m.segments = m.from(offset)
+	m.Epochs = m.Epochs.TruncateStart(offset)
+}
+
+// Shrink is storage.Log.Shrink for a log with a last stable offset.
+func (l *Log) Shrink(ctx context.Context, keep, stable int64, proceed func() bool) (deleted int64) {
+	if len(l.surplus(l.current.Load(), keep, stable)) == 0 {
+		return 0
+	}
+	background, cancel := context.WithCancel(l.ctx) // has the retries and the priority of retention
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	err := l.update(background, nil, func(m *manifest) error {
+		surplus := l.surplus(m, keep, stable)
+		if len(surplus) == 0 || !proceed() {
+			return errUnchanged
+		}
+		deleted = sizeOf(surplus)
+		m.startAt(surplus[len(surplus)-1].next)
+		return nil
+	})
+	if err == nil {
+		return deleted
+	}
+	if background.Err() == nil {
+		l.store.metrics.maintenanceErrors.Inc()
+		l.report("cannot delete or merge segments", err)
+	}
+	return 0
+}
+
+// surplus returns the segments of m that Shrink deletes.
+func (l *Log) surplus(m *manifest, keep, stable int64) []segment {
+	remaining := m.Size
+	if l.o.TailBytes != nil {
+		remaining += l.o.TailBytes()
+	}
+	for i, s := range m.segments {
+		remaining -= s.size
+		if remaining < keep || s.next > stable || i == len(m.segments)-1 {
+			return m.segments[:i]
+		}
+	}
+	return nil
 }
 
 // Reclaim schedules retention and, if there is anything to compact, the cleaner.
