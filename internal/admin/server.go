@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // Options configures a Server. No option can be changed at run time.
@@ -61,6 +62,8 @@ type Deps struct {
 	Reload  func(ctx context.Context) (string, error)
 	Metrics prometheus.Gatherer
 	Tenants Ledger
+	// TotalRetention returns that of a stored tenant, or the broker's for "". It and its result may be nil.
+	TotalRetention func(tenant string) *stored.RetentionStatus
 
 	NodeID            kafka.BrokerID
 	ClusterWideQuotas bool         // quota.scope=cluster

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // Tenants is the response of /v1/tenants.
@@ -19,6 +20,8 @@ type Tenants struct {
 	Tenants []Tenant  `json:"tenants"` // rejected first, then closest to a limit
 	Budgets []Holding `json:"budgets"` // what all tenants hold
 	Brokers *Coverage `json:"brokers,omitempty"`
+
+	TotalRetention *stored.RetentionStatus `json:"total_retention,omitempty"` // the broker's own
 }
 
 // Tenant is what a pool, or a user in no pool, holds.
@@ -27,6 +30,8 @@ type Tenant struct {
 	User      string    `json:"user,omitempty"`
 	Mode      string    `json:"mode"`
 	Resources []Holding `json:"resources"` // those that are used, limited or were rejected
+
+	TotalRetention *stored.RetentionStatus `json:"total_retention,omitempty"`
 }
 
 // Holding is the use of one resource.
@@ -77,7 +82,7 @@ func (s *Server) tenantsView() view[Tenants] {
 	}
 	return view[Tenants]{local, func(parts []Tenants, query string, c *Coverage) Tenants {
 		f, _ := parse(query)
-		merged := Tenants{AsOf: parts[0].AsOf, Brokers: c}
+		merged := Tenants{AsOf: parts[0].AsOf, Brokers: c, TotalRetention: parts[0].TotalRetention}
 		merged.Budgets = mergeHoldings(report.Each(parts, func(t Tenants) []Holding { return t.Budgets }), func(string) bool { return false })
 		for i, h := range merged.Budgets {
 			if h.Resource == tenant.Partitions.String() { // every broker counts all of them
@@ -89,6 +94,9 @@ func (s *Server) tenantsView() view[Tenants] {
 			func(copies []Tenant) Tenant {
 				t := copies[0]
 				t.Resources = mergeHoldings(report.Each(copies, func(t Tenant) []Holding { return t.Resources }), hasClusterLimit)
+				for _, other := range copies[1:] {
+					t.TotalRetention = t.TotalRetention.Plus(other.TotalRetention)
+				}
 				return t
 			})
 		return merged.fullest(f.Limit)
@@ -99,7 +107,7 @@ func (s *Server) tenantsView() view[Tenants] {
 func hasClusterLimit(resource string) bool { return resource != tenant.Connections.String() }
 
 func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
-	all := Tenants{AsOf: time.Now().UTC(), Tenants: []Tenant{}, Budgets: []Holding{}}
+	all := Tenants{AsOf: time.Now().UTC(), Tenants: []Tenant{}, Budgets: []Holding{}, TotalRetention: s.totalRetention("")}
 	add := func(list *[]Holding, h Holding) {
 		h.FullestBroker = broker
 		*list = append(*list, h)
@@ -116,9 +124,13 @@ func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
 				add(&t.Resources, h)
 			}
 		}
-		if containsWords(t.Pool+t.User, words) {
-			all.Tenants = append(all.Tenants, t)
+		if !containsWords(t.Pool+t.User, words) {
+			continue
 		}
+		if t.Pool != "" {
+			t.TotalRetention = s.totalRetention(t.Pool)
+		}
+		all.Tenants = append(all.Tenants, t)
 	}
 	used, sizes := s.deps.Tenants.Budgets()
 	for r := range tenant.NumResources {
@@ -127,6 +139,13 @@ func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
 		}
 	}
 	return all
+}
+
+func (s *Server) totalRetention(tenant string) *stored.RetentionStatus {
+	if s.deps.TotalRetention == nil {
+		return nil
+	}
+	return s.deps.TotalRetention(tenant)
 }
 
 // fullest keeps the n tenants that are rejected or closest to a limit.

@@ -34,6 +34,7 @@ func (b *Broker) adminDeps() admin.Deps {
 		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(watch.TriggerHTTP) },
 		Metrics:        b.reg,
 		Tenants:        b.tenants,
+		TotalRetention: b.totalRetention,
 
 		NodeID:            b.cfg.NodeID,
 		ClusterWideQuotas: b.cfg.Quota.Scope == config.ClusterScope,

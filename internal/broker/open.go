@@ -64,7 +64,7 @@ func (b *Broker) metadataOptions() (metadata.Options, error) {
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Described: described,
 		Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
 		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs, Overdraft: budgets.Overdraft,
-		SuperUsers: b.superUsers(),
+		SuperUsers: b.superUsers(), TotalRetention: b.cfg.Storage.TotalRetention,
 	}, err
 }
 

@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // singleNode is the backend that keeps everything in the data directory.
@@ -43,7 +44,11 @@ func (n singleNode) open(ctx context.Context) error {
 	if err := b.openLocalMetadata(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
+	if err := b.checkTotalRetention(); err != nil {
+		return err
+	}
 	b.followMetadata()
+	b.partitions.DelayLargeDeletion(o.RetentionInterval)
 	n.setDiskBudget()
 	if err := b.openGroups(); err != nil {
 		return err
@@ -78,6 +83,17 @@ func (n singleNode) setDiskBudget() {
 	if free, reserve, err := n.b.store.FreeSpace(); err == nil {
 		n.b.tenants.SetFree(tenant.Storage, free-reserve)
 	}
+}
+
+// checkTotalRetention rejects the broker's total beside stored tenants.
+func (b *Broker) checkTotalRetention() error {
+	tenants := b.metadata.Image().Tenants().All()
+	if b.cfg.Storage.TotalRetention == 0 || len(tenants) == 0 {
+		return nil
+	}
+	return &BadSetting{stored.TotalRetentionSetting, fmt.Errorf(
+		"%s: conflicts with the stored tenant %q (remove the setting, and give each tenant a total_retention)",
+		stored.TotalRetentionSetting, tenants[0].Name)}
 }
 
 // rejectClusterCache keeps a broker that has lost its cluster settings from accepting

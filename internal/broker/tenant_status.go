@@ -17,5 +17,15 @@ func (b *Broker) tenantStatus(name string) stored.Status {
 	}
 	r.Pool, r.Applications = b.quotas.PoolUsage(time.Now(), name)
 	r.Held = b.tenants.Pool(name)
-	return r.Status()
+	status := r.Status()
+	status.TotalRetention = b.partitions.TotalRetention(name)
+	return status
+}
+
+// totalRetention is for the HTTP server, which runs before the logs are open.
+func (b *Broker) totalRetention(tenant string) *stored.RetentionStatus {
+	if !b.opened.Load() {
+		return nil
+	}
+	return b.partitions.TotalRetention(tenant)
 }

@@ -87,7 +87,7 @@ func tenantValue(key, value string) string {
 	switch {
 	case err == nil && (key == "produce" || key == "fetch"):
 		return bytesize.Format(float64(n)) + "/s"
-	case err == nil && key == "max_storage":
+	case err == nil && (key == "max_storage" || key == stored.KeyTotalRetention):
 		return bytesize.Format(float64(n))
 	}
 	return value

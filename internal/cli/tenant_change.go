@@ -36,6 +36,7 @@ func (t *tenantChange) bind(c *cobra.Command) {
 	c.Flags().BoolVar(&t.options.DryRun, "dry-run", false, "check and show the changes without applying them")
 	c.Flags().BoolVar(&t.options.Adopt, "adopt", false, "take over the credentials, ACLs, quotas and data that exist for the users or the prefix")
 	addRedirectFlag(c, &t.options)
+	c.Flags().BoolVar(&t.options.DeleteData, "delete-data", false, "go on although a new or much lower total_retention can delete existing records")
 	t.options.Announce = func(plan tenantadmin.Plan) {
 		t.effects = plan.Effects
 		t.noteAll(plan.Notes(t.options))
@@ -106,7 +107,7 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	} else {
 		t.out.applied = "tenant " + tenant.Name + " was created"
 	}
-	if !tenantplan.HasLimits(tenant.Limits) {
+	if !tenantplan.HasLimits(tenant.Limits) && tenant.TotalRetention == 0 {
 		defer t.note("note: tenant %s has no limits (add some with kaasd tenant set, such as --produce and --max-storage)", tenant.Name)
 	}
 	admin := tenantadmin.PasswordAdmin(tenant)

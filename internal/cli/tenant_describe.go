@@ -192,6 +192,14 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		}
 		rows = append(rows, []string{r.Resource, used, allowed, state})
 	}
+	if r := s.TotalRetention; r != nil {
+		size := func(n int64) string { return bytesize.Approx(float64(n)) }
+		state := "-"
+		if r.Exempt > 0 {
+			state = "not counted: " + size(r.Exempt) + " in exempt topics"
+		}
+		rows = append(rows, []string{stored.KeyTotalRetention, size(r.Used), limit(true, size(r.Limit), false), state})
+	}
 	return rows
 }
 

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/input/bytesize"
+	"kaasd/internal/tenant/stored"
 )
 
 type topicDescribe struct {
@@ -31,6 +32,7 @@ type describedTopic struct {
 	Partitions []describedPartition `json:"partitions"`
 	Configs    []client.TopicConfig `json:"configs"`
 	Retention  []client.TopicConfig `json:"retention"` // also inherited values
+	Total      *stored.TopicTotal   `json:"total_retention,omitempty"`
 }
 
 type describedPartition struct {
@@ -122,6 +124,11 @@ func (t *topicDescribe) addConfigs(ctx context.Context, cluster *client.Cluster,
 		return err
 	}
 	d.Importers = use.Importers
+	totals, err := cluster.TopicTotals(ctx, d.Name)
+	if err != nil {
+		return err
+	}
+	d.Total = totals[d.Name]
 	d.Owner, err = cluster.TopicOwner(ctx, d.Name)
 	return err
 }
@@ -138,6 +145,15 @@ func (t *topicDescribe) print(d describedTopic) {
 		facts = append(facts, "imported by tenant "+strings.Join(d.Importers, ", "))
 	}
 	t.printLine("topic %s: %s", d.Name, strings.Join(facts, ", "))
+	switch total := d.Total; {
+	case total == nil:
+	case total.ExemptBy != "":
+		t.printLine("exempt from %s, because it has %s=%s", total, total.ExemptBy, client.FindConfig(d.Retention, total.ExemptBy).Value)
+	case total.Observed:
+		t.printLine("counts toward %s, which deletes nothing in observe mode", total)
+	default:
+		t.printLine("counts toward %s", total)
+	}
 	partitions := [][]string{{"PARTITION", "LEADER", "REPLICAS", "ISR", "START", "STABLE", "END", "SIZE"}}
 	for _, p := range d.Partitions {
 		partitions = append(partitions, []string{fmt.Sprint(p.Index), orDash(int64(p.Leader)), joinIDs(p.Replicas), joinIDs(p.ISR),

@@ -183,6 +183,7 @@ type HTTP struct {
 // Storage configures the partition logs.
 type Storage struct {
 	Flush           storage.Flush // log.flush
+	TotalRetention  int64         // log.retention.total.bytes; 0 is none
 	segment.Options               // a nil FS selects the OS, or memory for InMemory
 }
 

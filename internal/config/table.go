@@ -270,6 +270,7 @@ func storageSettings() []Setting {
 			help("let partitions share one flush of the disk on ext4 and XFS; false gives each its own fsync"),
 		sizeSetting("log.disk.reserve", 0, math.MaxInt64, func(c *Config) *int64 { return &c.Storage.DiskReserve }, formatSize).
 			help("free disk space below which a single node rejects produce requests; fetches continue"),
+		totalRetentionSetting(),
 		millisSetting("log.retention.check.interval.ms", 1, func(c *Config) *time.Duration { return &c.Storage.RetentionInterval }).inKafka().described().
 			help("time between checks for segments that exceed their retention limits"),
 		millisSetting("producer.id.expiration.ms", 1, func(c *Config) *time.Duration { return &c.Storage.ProducerExpiry }).inKafka().described().

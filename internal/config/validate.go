@@ -34,6 +34,7 @@ func (c Broker) Validate() error {
 	c.validateListeners(v)
 	c.validateTLS(v)
 	c.HTTP.validate(v)
+	c.validateTotalRetention(v)
 	v.require(c.TenantsFile == "" || !c.Access.AllowEveryoneIfNoACL,
 		"tenants.file: conflicts with allow.everyone.if.no.acl.found, which would let in the users of a tenant "+
 			"that is not applied yet (remove one of them)")

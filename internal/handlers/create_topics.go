@@ -4,6 +4,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
 )
 
 // CreateTopics (key 19, KIP-4, KIP-464, KIP-525, KIP-599): v2-7, flexible from v5. The
@@ -27,7 +28,7 @@ func (h *Handlers) createTopics(c *call, req *message.CreateTopicsRequest) (*mes
 	resp := &message.CreateTopicsResponse{Topics: []message.CreateTopicsResponseTopic{}}
 	topics, errs := c.createAll(req, duplicates)
 	for i := range firstOccurrences(names) {
-		resp.Topics = append(resp.Topics, c.createdTopic(names[i], topics[i], errs[i]))
+		resp.Topics = append(resp.Topics, c.createdTopic(names[i], topics[i], req.ValidateOnly, errs[i]))
 	}
 	return resp, nil
 }
@@ -195,7 +196,7 @@ func topicConfigs(requested []message.CreateTopicsConfig) (map[string]string, er
 
 // createdTopic builds the result for one topic. Counts and configs require the
 // DescribeConfigs permission (KIP-525).
-func (c *call) createdTopic(name string, created *metadata.Topic, err error) message.CreateTopicsResponseTopic {
+func (c *call) createdTopic(name string, created *metadata.Topic, validateOnly bool, err error) message.CreateTopicsResponseTopic {
 	t := message.CreateTopicsResponseTopic{
 		Name: name, ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err),
 		NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
@@ -210,9 +211,13 @@ func (c *call) createdTopic(name string, created *metadata.Topic, err error) mes
 	}
 	t.NumPartitions, t.ReplicationFactor = created.Partitions, 1
 	t.Configs = []message.CreateTopicsResponseConfig{}
-	for _, e := range c.image.TopicConfigs(created) {
+	entries := c.image.TopicConfigs(created)
+	if validateOnly { // a copy has no other way to ask about a topic that does not exist yet
+		entries = append(entries, c.totalEntries(created, []string{stored.TopicTotalConfig})...)
+	}
+	for _, e := range entries {
 		t.Configs = append(t.Configs, message.CreateTopicsResponseConfig{
-			Name: e.Value.Name, Value: &e.Value.Text, ConfigSource: int8(e.Source),
+			Name: e.Value.Name, Value: &e.Value.Text, ConfigSource: int8(e.Source), ReadOnly: e.Property == &totalProperty,
 		})
 	}
 	return t

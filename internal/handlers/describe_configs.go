@@ -113,7 +113,8 @@ func (c *call) topicConfigs(name string, keys []string) ([]metadata.Entry, error
 	if !ok {
 		return nil, errUnknownTopic
 	}
-	return append(c.image.TopicConfigs(t), slices.Concat(c.ownerEntries(t, keys), c.deletionEntries(t, keys))...), nil
+	byName := slices.Concat(c.ownerEntries(t, keys), c.deletionEntries(t, keys), c.totalEntries(t, keys))
+	return append(c.image.TopicConfigs(t), byName...), nil
 }
 
 // selectConfigs returns the entries with the given keys. A null or empty list selects

@@ -177,7 +177,8 @@ func (c *call) redact(e *tenantplan.Effect) {
 	e.Names = e.Names.Visible(show)
 	e.Users = e.Users.Visible(showUser)
 	e.Connected = e.Connected.Visible(showUser)
-	if !seesConfigs && e.Kind == tenantplan.LimitEnd {
+	hasLimits := e.Kind == tenantplan.LimitEnd || e.Kind == tenantplan.Retention
+	if hasLimits && !seesConfigs {
 		e.From, e.Limits = "", ""
 	}
 	if !seesCluster && e.Hosts != "" {

@@ -161,6 +161,10 @@ func (h *Handlers) auditTenantEdit(e stored.Edit, fields []zap.Field) {
 		}
 		h.audit.Info(what, append(fields, zap.String("tenant", change.Name),
 			zap.Any("old", configsOf(change.Old)), zap.Any("new", configsOf(change.Next)))...)
+		if warning := change.Next.RetentionWarning(); warning != "" && warning != change.Old.RetentionWarning() {
+			h.audit.Warn("a tenant's total_retention is too close to its max_storage",
+				zap.String("tenant", change.Name), zap.String("reason", warning))
+		}
 	}
 	if e.ChangesTotal() {
 		h.audit.Info("broker total changed", append(fields, zap.Any("old", e.Old.Total().Configs), zap.Any("new", e.Next.Total().Configs))...)

@@ -129,6 +129,8 @@ func obstacleIn(effects []tenantplan.Effect, review tenantplan.Review, updates t
 	switch {
 	case slices.Contains(o.Flags, tenantplan.FlagRedirect):
 		o.Cause = tenantfile.Diversion
+	case slices.Contains(o.Flags, tenantplan.FlagDeleteData):
+		o.Cause = tenantfile.Retention
 	case len(stops) > 0:
 		o.Cause = tenantfile.Takeover
 	case updates.AreRemovals() || len(doubts)+len(overwrites) == 0:

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"encoding/json"
 	"slices"
 
 	"kaasd/internal/auth"
@@ -60,4 +61,24 @@ func (c *call) deletionEntries(t *metadata.Topic, keys []string) (entries []meta
 		add(stored.ProtectedConfig, "true", &protectedProperty)
 	}
 	return entries
+}
+
+var totalProperty = metadata.Property{Type: metadata.String, Doc: "the total retention of the topic's tenant or broker, as JSON"}
+
+// totalEntries returns the total retention of a topic if keys name it. An outsider does not learn a
+// tenant's total, unless it may change the topic's retention, as a copy does.
+func (c *call) totalEntries(t *metadata.Topic, keys []string) []metadata.Entry {
+	if !slices.Contains(keys, stored.TopicTotalConfig) {
+		return nil
+	}
+	total := c.image.TotalOf(t)
+	if total.Bytes == 0 {
+		return nil
+	}
+	if total.Tenant != "" && !c.isOwnerOrOperator(t) && !c.isAuthorized(kafka.OpAlterConfigs, kafka.TopicResource(t.Name)) {
+		return nil
+	}
+	text, _ := json.Marshal(total) // it has no field that can fail
+	v := metadata.Value{Name: stored.TopicTotalConfig, Text: string(text), Source: metadata.FromDefault}
+	return []metadata.Entry{{Value: v, Property: &totalProperty}}
 }

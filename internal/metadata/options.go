@@ -54,6 +54,8 @@ type Options struct {
 	GroupConfigBudget int64
 	// Overdraft extends these budgets while memory is free.
 	Overdraft limit.Overdraft
+	// TotalRetention is log.retention.total.bytes, or 0. It rules out stored tenants.
+	TotalRetention int64
 	// SuperUsers holds the names in super.users. They are members of no tenant.
 	SuperUsers []string
 	// ClusterFormat is nil on a single node, whose log raises the format.

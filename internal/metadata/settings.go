@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/storage"
+	"kaasd/internal/tenant/stored"
 )
 
 // TopicSettings holds a topic's effective configs, parsed for the data path.
@@ -19,7 +20,8 @@ type TopicSettings struct {
 	// TimestampBefore and TimestampAfter limit how far a CreateTime may be behind or
 	// ahead of the broker's clock, in ms. -1 means no limit.
 	TimestampBefore, TimestampAfter int64
-	CompactOnly                     bool // cleanup.policy includes compact but not delete
+	CompactOnly                     bool   // cleanup.policy includes compact but not delete
+	ExemptBy                        string // the config that exempts the topic from a total retention, or ""
 	Log                             storage.Config
 }
 
@@ -68,6 +70,7 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 		AppendTime:      text("message.timestamp.type") == "LogAppendTime",
 		TimestampBefore: noLimit(number("message.timestamp.before.max.ms")),
 		TimestampAfter:  noLimit(number("message.timestamp.after.max.ms")),
+		ExemptBy:        stored.ExemptingConfig(text("cleanup.policy"), overrides),
 	}
 	s.Log = storage.Config{
 		Flush:              m.flush(number("flush.messages"), number("flush.ms")),

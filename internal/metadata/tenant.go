@@ -80,6 +80,9 @@ func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
 	var changes []Change
 	usersMayLeave := false
 	for _, c := range e.Changes {
+		if err := m.checkNoBrokerRetention(c); err != nil {
+			return nil, err
+		}
 		if err := m.checkProtectedKept(c); err != nil {
 			return nil, err
 		}

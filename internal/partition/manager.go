@@ -2,6 +2,7 @@ package partition
 
 import (
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
@@ -22,6 +23,9 @@ type Manager struct {
 	holdings holdings
 	traffic  *traffic
 
+	deleted      *deletedBytes
+	keepAllUntil time.Time // see DelayLargeDeletion
+
 	mu      sync.RWMutex
 	byTopic map[kafka.TopicID][]*Partition // by partition index; nil until first used
 }
@@ -35,6 +39,7 @@ func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log
 	if tenants != nil {
 		tenants.SetBudget(tenant.Partitions, tenant.Budget{Size: MaxPartitions})
 	}
+	m.deleted = newDeletedBytes(reg)
 	m.holdings.follow(meta)
 	m.deleteOrphans(meta.Image())
 	m.openLogs(meta.Image())

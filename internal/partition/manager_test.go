@@ -18,13 +18,15 @@ import (
 
 // fixture is a store in memory and its metadata.
 type fixture struct {
-	t     *testing.T
+	t     testing.TB
 	store *segment.Store
 	meta  *metadata.Store
 	reg   *prometheus.Registry
 }
 
-func newFixture(t *testing.T) *fixture {
+func newFixture(t *testing.T) *fixture { return newFixtureWith(t, metadata.Options{}) }
+
+func newFixtureWith(t testing.TB, options metadata.Options) *fixture {
 	t.Helper()
 	reg, o := prometheus.NewRegistry(), segment.DefaultOptions()
 	o.FS, o.Dir, o.DiskReserve = vfs.Memory(), "/data", 0
@@ -36,7 +38,7 @@ func newFixture(t *testing.T) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	meta, err := metadata.Open(t.Context(), log, metadata.Options{}, zap.NewNop(), reg)
+	meta, err := metadata.Open(t.Context(), log, options, zap.NewNop(), reg)
 	if err != nil {
 		t.Fatal(err)
 	}

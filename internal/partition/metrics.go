@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 	"kaasd/internal/metric/series"
 	"kaasd/internal/storage"
 )
@@ -65,4 +66,29 @@ func newStallGauge(store storage.Store) prometheus.Collector {
 		Name: "kaasd_last_stable_offset_stall_seconds",
 		Help: "Longest time that an open transaction has kept the last stable offset of a partition unchanged.",
 	}, func() float64 { return t.sample(time.Now()).Seconds() })
+}
+
+// deletedBytes has a series for each total retention. Only the goroutine of the rounds changes them.
+type deletedBytes struct {
+	vec      *prometheus.CounterVec
+	byTenant map[string]prometheus.Counter
+}
+
+func newDeletedBytes(reg prometheus.Registerer) *deletedBytes {
+	return &deletedBytes{vec: metric.With(reg).CounterVec("kaasd_total_retention_deleted_bytes_total",
+		"Bytes that a total retention has deleted. The tenant is empty for the broker's own total.", "tenant")}
+}
+
+// follow leaves exactly the series of these totals.
+func (d *deletedBytes) follow(totals []*measuredTotal) {
+	next := make(map[string]prometheus.Counter, len(totals))
+	for _, total := range totals {
+		next[total.Tenant] = d.vec.WithLabelValues(total.Tenant)
+	}
+	for tenant := range d.byTenant {
+		if next[tenant] == nil {
+			d.vec.DeleteLabelValues(tenant)
+		}
+	}
+	d.byTenant = next
 }

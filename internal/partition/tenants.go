@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // MaxPartitions limits the total number of partitions, so that a mistyped count cannot
@@ -24,6 +25,7 @@ type holdings struct {
 
 	mu      sync.Mutex
 	topics  []*metadata.Topic // of the image that byTopic reflects
+	tenants *stored.Set       // likewise
 	byTopic map[kafka.TopicID]topicHoldings
 }
 
@@ -32,6 +34,7 @@ type holdings struct {
 type topicHoldings struct {
 	partitions *tenant.Holding
 	records    *tenant.Holding // the logs add their bytes and producers
+	retention  *topicRetention
 }
 
 // follow applies the changes of the topics since the last call.
@@ -39,7 +42,8 @@ func (h *holdings) follow(meta *metadata.Store) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.topics
-	h.topics = meta.Image().Topics() // under mu, so that the holdings never go back in time
+	image := meta.Image() // under mu, so that the holdings never go back in time
+	h.topics = image.Topics()
 	metadata.DiffTopics(before, h.topics, func(old, t *metadata.Topic) {
 		switch {
 		case t == nil:
@@ -51,21 +55,29 @@ func (h *holdings) follow(meta *metadata.Store) {
 			h.byTopic[t.ID] = topicHoldings{
 				partitions: h.ledger.OpenTopic(t.Name, t.Origin.Creator),
 				records:    h.ledger.OpenTopic(t.Name, t.Origin.RecordOwner()),
+				retention:  &topicRetention{},
 			}
 		case old.Origin != t.Origin:
 			h.byTopic[t.ID].partitions.SetOwner(t.Origin.Creator)
 			h.byTopic[t.ID].records.SetOwner(t.Origin.RecordOwner())
 		}
 		h.byTopic[t.ID].partitions.Set(tenant.Partitions, int64(t.Partitions))
+		h.byTopic[t.ID].retention.follow(image.TotalOf(t))
 	})
+	if !h.tenants.SameExceptTeamKeys(image.Tenants()) {
+		for _, t := range h.topics {
+			h.byTopic[t.ID].retention.follow(image.TotalOf(t))
+		}
+	}
+	h.tenants = image.Tenants()
 }
 
-// of returns the account of a topic's records.
-func (h *holdings) of(id kafka.TopicID) (holding *tenant.Holding, known bool) {
+// of returns the accounts of a topic.
+func (h *holdings) of(id kafka.TopicID) (topic topicHoldings, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	topic, known := h.byTopic[id]
-	return topic.records, known
+	topic, known = h.byTopic[id]
+	return topic, known
 }
 
 // needingSpace returns the topics whose tenant is at its limit of storage.
@@ -82,13 +94,16 @@ func (h *holdings) needingSpace() (topics []*metadata.Topic) {
 
 // LogConfig returns the configuration of a topic's logs, including their tenant.
 func (m *Manager) LogConfig(t *metadata.Topic) storage.Config {
-	holding, known := m.holdings.of(t.ID)
+	topic, known := m.holdings.of(t.ID)
 	if !known { // an image is published before its subscribers run
 		m.holdings.follow(m.meta)
-		holding, _ = m.holdings.of(t.ID)
+		topic, known = m.holdings.of(t.ID)
 	}
 	c := t.Settings.Log
-	c.Holding = holding
+	if known {
+		c.Holding = topic.records
+		c.Total = &topic.retention.Total
+	}
 	return c
 }
 
@@ -102,14 +117,23 @@ func (m *Manager) PlanPartitions() *tenant.Plan {
 	return m.holdings.ledger.Plan(tenant.Partitions)
 }
 
-// Run makes the logs of tenants at their storage limit free what they can, until ctx is
+// Run deletes old records ahead of the store's own schedule, until ctx is canceled.
+func (m *Manager) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	loops.Go(func() { m.runReclaim(ctx) })
+	loops.Go(func() { m.runTotalRetention(ctx) })
+	loops.Wait()
+	return nil
+}
+
+// runReclaim makes the logs of tenants at their storage limit free what they can, until ctx is
 // canceled. Otherwise such a tenant would wait for the next retention check, and its
 // compacted logs for writes that it is not allowed.
-func (m *Manager) Run(ctx context.Context) error {
+func (m *Manager) runReclaim(ctx context.Context) {
 	for tick := time.Tick(reclaimInterval); ; {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-tick:
 		}
 		for _, t := range m.holdings.needingSpace() {

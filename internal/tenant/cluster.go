@@ -41,6 +41,10 @@ type Report struct {
 	// StorageWanted is the size of each pool's recently rejected batch. The space for it may
 	// have to be freed on a broker that has rejected nothing.
 	StorageWanted map[string]int64
+
+	// Sizes are those that count toward a total retention. They were measured SizesAge ago.
+	Sizes    []TopicSizes
+	SizesAge time.Duration
 }
 
 // Cluster makes the limits of a Ledger apply to all brokers together. Each broker asks each
@@ -58,11 +62,13 @@ type Cluster struct {
 	mu       sync.Mutex // taken before Ledger.mu
 	acquired int64
 	reports  map[string]receivedReport // by incarnation
+	sizes    []TopicSizes              // see ExchangeSizes
+	measured time.Time
 }
 
 type receivedReport struct {
 	Report
-	at time.Time
+	asked, at time.Time
 }
 
 // NewCluster returns a Cluster for l.
@@ -85,6 +91,7 @@ func (c *Cluster) Report() Report {
 			report.StorageWanted[a.name.Pool] = n
 		}
 	}
+	report.Sizes, report.SizesAge, _ = c.recentSizes()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	report.Acquired = c.acquired
@@ -107,7 +114,7 @@ func (c *Cluster) Acquiring(revision int64) {
 }
 
 // Run collects reports until ctx is canceled. It makes no call while no pool has a
-// cluster-wide limit.
+// cluster-wide limit or a total retention.
 func (c *Cluster) Run(ctx context.Context) error {
 	for tick := time.Tick(reportInterval); ; {
 		c.collect(ctx)
@@ -125,9 +132,11 @@ func (c *Cluster) collect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, reportInterval)
 	defer cancel()
 	var others map[string]kafka.BrokerID
-	if slices.ContainsFunc(c.ledger.poolAccounts(), (*account).hasClusterWideLimit) {
+	_, _, hasTotalRetention := c.recentSizes()
+	if hasTotalRetention || slices.ContainsFunc(c.ledger.poolAccounts(), (*account).hasClusterWideLimit) {
 		others = c.peers.Others()
 	}
+	asked := time.Now()
 	var calls sync.WaitGroup
 	for incarnation, broker := range others {
 		calls.Go(func() {
@@ -137,7 +146,7 @@ func (c *Cluster) collect(ctx context.Context) {
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.reports[incarnation] = receivedReport{report, time.Now()}
+			c.reports[incarnation] = receivedReport{report, asked, time.Now()}
 		})
 	}
 	calls.Wait()

@@ -209,6 +209,9 @@ func (j *Rejection) log(details []zap.Field) {
 	case j.Observed:
 		l.log.Info("tenant exceeds a limit in observe mode", append(fields, zap.String("key", j.Resource.Key()))...)
 	case j.Cause == Limited:
+		if j.suggestsTotal() {
+			fields = append(fields, zap.String("advice", totalAdvice))
+		}
 		l.log.Warn("request rejected: tenant has reached its limit", append(fields, zap.String("key", j.Resource.Key()))...)
 	case j.Cause == Unfair:
 		l.log.Warn("request rejected: tenant has reached its fair limit; "+resources[j.Resource].remedy, fields...)
@@ -218,6 +221,11 @@ func (j *Rejection) log(details []zap.Field) {
 		l.log.Warn("request rejected: the broker's capacity is used up; "+resources[j.Resource].remedy, fields...)
 	}
 }
+
+const totalAdvice = "a total_retention of at most half of max_storage deletes old records instead"
+
+// suggestsTotal is false for a pool of the policy file, which cannot have a total retention.
+func (j *Rejection) suggestsTotal() bool { return j.Resource == Storage && j.account.isStored() }
 
 // Error returns the message for the client. It names no other tenant.
 func (j *Rejection) Error() string {
@@ -229,7 +237,11 @@ func (j *Rejection) Error() string {
 	}
 	switch j.Cause {
 	case Limited:
-		return fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
+		text := fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
+		if j.suggestsTotal() {
+			text += " (" + totalAdvice + ")"
+		}
+		return text
 	case Unfair:
 		return fmt.Sprintf("%s holds %s of %s, and its fair limit is %s (%s)", holder, used, r, allowed, resources[r].remedy)
 	}

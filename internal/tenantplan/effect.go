@@ -26,11 +26,15 @@ const (
 	Loss       Kind = "loss"       // Users lose Operations on Names
 	Release    Kind = "release"    // Names remain, but no longer belong to Tenant
 	Charge     Kind = "charge"     // Names are outside the prefix of Tenant, but count against it
+	Retention  Kind = "retention"  // the total retention in Limits begins to apply to Names, or falls by over half
+	Exemption  Kind = "exemption"  // Names are exempt from that total
 	Incomplete Kind = "incomplete" // not all rights were compared, or not all effects are listed
 )
 
 // kinds is the order in which to show them.
-var kinds = []Kind{Redirect, Reimport, Takeover, Gain, Importable, Keep, LimitEnd, Loss, Release, Charge, Incomplete}
+var kinds = []Kind{
+	Redirect, Reimport, Retention, Exemption, Takeover, Gain, Importable, Keep, LimitEnd, Loss, Release, Charge, Incomplete,
+}
 
 // What the Names of an Effect name.
 const (
@@ -51,8 +55,9 @@ const (
 
 // The flags that allow an effect.
 const (
-	FlagAdopt    = "--adopt"
-	FlagRedirect = "--redirect"
+	FlagAdopt      = "--adopt"
+	FlagRedirect   = "--redirect"
+	FlagDeleteData = "--delete-data"
 )
 
 // The values of Effect.Login.
@@ -140,6 +145,11 @@ func (e Effect) sentence(would string) string {
 			text += ", whose limits " + would + " no longer apply: " + e.Limits
 		}
 		return text
+	case Retention:
+		return fmt.Sprintf("tenant %s %s delete its oldest records beyond %s: it has %s",
+			e.Tenant, would, cmp.Or(e.Limits, "its total_retention"), names)
+	case Exemption:
+		return fmt.Sprintf("these %s be exempt from the total_retention of tenant %s: %s", would, e.Tenant, names)
 	case Charge:
 		return fmt.Sprintf("outside its prefix, tenant %s %s be charged for what its members created: %s", e.Tenant, would, names)
 	case Release:

@@ -38,9 +38,11 @@ type Quota struct {
 	Declared bool // it has only base quotas
 }
 
-// HasEffects reports whether an edit can have any. A change of limits cannot.
+// HasEffects reports whether an edit can have any. Among the limits, only a total retention can.
 func HasEffects(e stored.Edit) bool {
-	return slices.ContainsFunc(e.Changes, func(c stored.Change) bool { return stored.ChangedAccess(c.Old, c.Next) != "" })
+	return slices.ContainsFunc(e.Changes, func(c stored.Change) bool {
+		return stored.ChangedAccess(c.Old, c.Next) != "" || stored.CutsRetention(c.Old, c.Next)
+	})
 }
 
 // Make returns the effects of an edit. cleanup applies to the tenants that it deletes.
@@ -78,6 +80,7 @@ func (p *planner) plan() (plan Plan) {
 	p.compareRights(users)
 	p.compareLimits(users)
 	p.findImportable()
+	p.compareRetention()
 	for _, e := range p.effects {
 		if e.Operations != "" && e.Users.IsZero() {
 			continue // it holds only for some hosts or logins

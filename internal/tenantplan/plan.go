@@ -33,6 +33,9 @@ func (p *Plan) Merge(other Plan) {
 		// Any other union would claim something for a user and a name that neither effect has.
 		similar := positions[e.heading()]
 		i := slices.IndexFunc(similar, func(i int) bool {
+			if flag := p.Effects[i].Flag; flag != "" && e.Flag != "" && flag != e.Flag {
+				return false // one flag would be lost
+			}
 			return p.Effects[i].Names.equal(e.Names) || p.Effects[i].Users.equal(e.Users)
 		})
 		if i < 0 {
@@ -49,7 +52,7 @@ func (p *Plan) Merge(other Plan) {
 	p.sort()
 }
 
-// sort puts FlagRedirect before FlagAdopt, and both before the notes.
+// sort puts FlagRedirect first, and then FlagDeleteData, FlagAdopt and the notes.
 func (p *Plan) sort() {
 	slices.SortStableFunc(p.Effects, func(a, b Effect) int {
 		return cmp.Or(cmp.Compare(b.Flag, a.Flag), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
@@ -57,17 +60,19 @@ func (p *Plan) sort() {
 	})
 }
 
-// Summary returns at most n effects, followed by an Incomplete one if there are more. That has the
-// flag of the last stopping effect that is left out, so the summary needs the same flags.
+// Summary returns at most n effects, followed by an Incomplete one if there are more. That is repeated
+// for each flag of the effects that are left out, so the summary needs the same flags.
 func (p Plan) Summary(n int) Plan {
 	if len(p.Effects) <= n {
 		return p
 	}
-	rest := Effect{Kind: Incomplete}
+	summary := append(slices.Clone(p.Effects[:n]), Effect{Kind: Incomplete, Flag: p.Effects[n].Flag})
 	for _, e := range p.Effects[n:] {
-		rest.Flag = cmp.Or(e.Flag, rest.Flag)
+		if e.Flag != "" && e.Flag != summary[len(summary)-1].Flag {
+			summary = append(summary, Effect{Kind: Incomplete, Flag: e.Flag})
+		}
 	}
-	return Plan{append(slices.Clone(p.Effects[:n]), rest)}
+	return Plan{summary}
 }
 
 // Encode returns p as JSON that fits into a Kafka string. It shortens the lists, and then omits effects.

@@ -75,3 +75,16 @@ func FuzzParseRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestMergedSummaryKeepsEveryFlag(t *testing.T) {
+	full := Plan{[]Effect{{Kind: Redirect, Flag: FlagRedirect}, {Kind: Retention, Flag: FlagDeleteData}, {Kind: Takeover, Flag: FlagAdopt}}}
+	var merged Plan
+	merged.Merge(full.Summary(0))
+	got := ""
+	for _, e := range merged.Effects {
+		got += e.Flag
+	}
+	if want := FlagRedirect + FlagDeleteData + FlagAdopt; got != want {
+		t.Errorf("got the flags %s, want %s", got, want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,6 +50,47 @@ func (c *Cluster) TopicUse(ctx context.Context, topic string) (TopicUse, error) 
 		err = json.Unmarshal([]byte(*text), &importers)
 	}
 	return TopicUse{Importers: importers.Names, Protected: configs[stored.ProtectedConfig] != nil}, err
+}
+
+// TopicTotals returns the total retention of each of the topics that has one which the client may see.
+func (c *Cluster) TopicTotals(ctx context.Context, topics ...string) (map[string]*stored.TopicTotal, error) {
+	var req kmsg.DescribeConfigsRequest
+	for _, topic := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{stored.TopicTotalConfig},
+		})
+	}
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	resp, err := req.RequestWith(ctx, c.Client)
+	if err != nil {
+		return nil, c.RequestError(describeConfigsRequest, err)
+	}
+	totals := map[string]*stored.TopicTotal{}
+	for _, r := range resp.Resources {
+		for _, config := range r.Configs {
+			if config.Name != stored.TopicTotalConfig || config.Value == nil {
+				continue
+			}
+			totals[r.ResourceName], err = ParseTopicTotal(*config.Value)
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return totals, nil
+}
+
+// ParseTopicTotal parses the value of stored.TopicTotalConfig. It returns nil for an empty one.
+func ParseTopicTotal(text string) (total *stored.TopicTotal, err error) {
+	if text == "" {
+		return nil, nil
+	}
+	if err := json.Unmarshal([]byte(text), &total); err != nil {
+		return nil, fmt.Errorf("the broker's value of %s is invalid: %w", stored.TopicTotalConfig, err)
+	}
+	return total, nil
 }
 
 // Sizes returns the bytes that the leader of each partition stores, by index. With an error, it

@@ -110,6 +110,8 @@ type Options struct {
 	Adopt  bool // let a tenant take over what exists for its new users or under its new prefix
 	// Redirect lets a name by which a connected user can write come to mean another topic.
 	Redirect bool
+	// DeleteData allows a total retention that can delete most of a tenant's records.
+	DeleteData bool
 	// Announce gets the plan before anything is changed, also if the plan stops the change.
 	Announce func(Plan)
 }
@@ -131,6 +133,7 @@ func check(ctx context.Context, c *client.Cluster, changes []Change, o Options) 
 		return err
 	}
 	if o.Announce != nil {
+		plan.sizes = describeSizes(ctx, c, changes, plan.Effects)
 		o.Announce(plan)
 	}
 	if err := plan.Check(o); err != nil || !plan.hasOldBroker || o.Adopt {

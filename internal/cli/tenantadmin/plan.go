@@ -20,6 +20,7 @@ type Plan struct {
 	Warnings []string // why it may be incomplete
 
 	hasOldBroker bool
+	sizes        []string // from describeSizes
 }
 
 var errNoPlans = errors.New("cannot list the effects of a change, because it runs kaasd 0.4.0")
@@ -27,7 +28,7 @@ var errNoPlans = errors.New("cannot list the effects of a change, because it run
 // planOf merges the plans of all brokers. Each also validates the changes.
 func planOf(ctx context.Context, c *client.Cluster, changes []Change, cleanup tenantplan.Cleanup, o Options) (Plan, error) {
 	p := Plan{Plan: tenantplan.Plan{Effects: []tenantplan.Effect{}}}
-	if !slices.ContainsFunc(changes, Change.changesAccess) {
+	if !slices.ContainsFunc(changes, Change.needsPlan) {
 		return p, nil
 	}
 	brokers, err := c.BrokerIDs(ctx)
@@ -76,9 +77,19 @@ func brokerPlan(ctx context.Context, c *client.Cluster, id int32, keys []string,
 
 func (c Change) changesAccess() bool { return stored.ChangedAccess(c.Old, c.New) != "" }
 
+// needsPlan includes each new total retention, because the stored one may no longer be that of c.Old.
+func (c Change) needsPlan() bool {
+	total := c.New.EnforcedRetention()
+	setsTotal := total > 0 && total != c.Old.EnforcedRetention()
+	return setsTotal || c.changesAccess()
+}
+
 // mayStop reports whether a change can have an effect that o does not allow.
 func (o Options) mayStop(c Change) bool {
 	if c.New == nil {
+		return true
+	}
+	if stored.CutsRetention(c.Old, c.New) && !o.DeleteData {
 		return true
 	}
 	if c.keepsOwnership() && stored.SameView(c.Old, c.New) {
@@ -96,13 +107,16 @@ func (o Options) allows(e tenantplan.Effect) bool {
 		return o.Adopt
 	case tenantplan.FlagRedirect:
 		return o.Redirect
+	case tenantplan.FlagDeleteData:
+		return o.DeleteData
 	}
 	return e.Flag == ""
 }
 
 var remedies = map[string]string{
-	tenantplan.FlagAdopt:    "add --adopt if these are the team's, or choose other names",
-	tenantplan.FlagRedirect: "stop those users' clients first, or add --redirect to let their records go to the other topics",
+	tenantplan.FlagAdopt:      "add --adopt if these are the team's, or choose other names",
+	tenantplan.FlagRedirect:   "stop those users' clients first, or add --redirect to let their records go to the other topics",
+	tenantplan.FlagDeleteData: "check the size, and add --delete-data to let the oldest records go",
 }
 
 // Check returns an error that lists the effects that o does not allow, and their flags.
@@ -130,6 +144,7 @@ func (p Plan) Notes(o Options) (notes []string) {
 	for _, warning := range p.Warnings {
 		notes = append(notes, "warning: "+warning)
 	}
+	notes = append(notes, p.sizes...)
 	allowed := slices.DeleteFunc(slices.Clone(p.Effects), func(e tenantplan.Effect) bool { return !o.allows(e) })
 	if slices.ContainsFunc(allowed, func(e tenantplan.Effect) bool { return e.Flag == tenantplan.FlagRedirect }) {
 		// librdkafka ignores the leader of the other topic if its epoch is lower.

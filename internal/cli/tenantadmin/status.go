@@ -25,7 +25,8 @@ type Status struct {
 	WindowSeconds  float64 `json:"window_seconds"`
 	ClientIDQuotas bool    `json:"-"`
 
-	Waiting turns.Waiting `json:"waiting,omitzero"`
+	Waiting        turns.Waiting           `json:"waiting,omitzero"`
+	TotalRetention *stored.RetentionStatus `json:"total_retention,omitempty"`
 
 	Rates        []stored.RateStatus        `json:"rates"`
 	Resources    []stored.ResourceStatus    `json:"resources"`
@@ -150,6 +151,7 @@ func (s *Status) add(part stored.Status) {
 	s.WindowSeconds = part.WindowSeconds
 	s.ClientIDQuotas = s.ClientIDQuotas || part.ClientIDQuotas
 	s.Waiting = s.Waiting.Overlap(part.Waiting)
+	s.TotalRetention = s.TotalRetention.Plus(part.TotalRetention)
 	s.OmittedUsers = max(s.OmittedUsers, part.OmittedUsers)
 	s.OmittedApplications = max(s.OmittedApplications, part.OmittedApplications)
 	for _, r := range part.Rates {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/input/bytesize"
 )
@@ -94,12 +95,8 @@ func (c *Copy) checkRetention(ctx context.Context, t *Topic) error {
 			size = 0
 		}
 		if bySize && size == 0 {
-			err := c.Source.Read(ctx, &checked, checked.Start, false, func(b record.Batch) error {
-				if b.NextOffset() > checked.Start {
-					size += b.Size()
-				}
-				return nil
-			})
+			var err error
+			size, err = c.readSize(ctx, &checked)
 			if err != nil {
 				return err
 			}
@@ -122,6 +119,17 @@ func (c *Copy) checkRetention(ctx context.Context, t *Topic) error {
 		}
 	}
 	return nil
+}
+
+// readSize reads a partition of the source to learn the size of its batches.
+func (c *Copy) readSize(ctx context.Context, p *client.Partition) (size int64, err error) {
+	err = c.Source.Read(ctx, p, p.Start, false, func(b record.Batch) error {
+		if b.NextOffset() > p.Start {
+			size += b.Size()
+		}
+		return nil
+	})
+	return size, err
 }
 
 // findMissing returns the first offset below the target's start at which the source has a record

@@ -25,6 +25,8 @@ type Status struct {
 	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
 	// Waiting is the tenant's longest wait for a turn. Take the one with the largest share.
 	Waiting turns.Waiting `json:"waiting,omitzero"`
+	// TotalRetention is set if the tenant has one. Combine it with Plus.
+	TotalRetention *RetentionStatus `json:"total_retention,omitempty"`
 
 	Rates        []RateStatus        `json:"rates"`        // produce, fetch, and request if it is limited
 	Resources    []ResourceStatus    `json:"resources"`    // those that are used, limited or were rejected

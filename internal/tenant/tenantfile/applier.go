@@ -188,6 +188,7 @@ func (r *round) run(ctx context.Context) {
 	}
 	if r.broker.IsController() {
 		r.store(ctx, updates.groups())
+		r.storeLongerRetention(ctx, updates)
 		return
 	}
 	waiting := Pending{Cause: Waiting, Reason: "the controller has not applied it yet"}

@@ -11,7 +11,7 @@
 //  2. The file deletes no tenant, and changes no prefix or namespace.
 //  3. An entry is applied whole or not at all, in one commit with the entries that it exchanges
 //     users with. One that is pending holds up no other. The exception is what takes access
-//     away, which is applied at once.
+//     away, and a higher or removed total retention. Those are applied at once.
 //  4. A version of the file that cannot be read changes nothing.
 //
 // # In a cluster

@@ -9,13 +9,13 @@ import (
 	"kaasd/internal/tenant/stored"
 )
 
-// removals is the part of an update that takes access away.
+// removals is the part of an update that takes access away, or that ends deletions by a total retention.
 type removals struct {
 	changes  map[string]string // as Update.changes returns them
 	fromFile map[string]string // as if the file had made only these changes, so that a revert undoes them
 }
 
-// AreRemovals reports whether the updates are only those parts of their entries that take access away.
+// AreRemovals reports whether the updates are only those parts of their entries that cannot wait.
 func (all Updates) AreRemovals() bool { return len(all) > 0 && all[0].part != nil }
 
 // removals returns the parts of the updates that take access away, and are not applied yet.

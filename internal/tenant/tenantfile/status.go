@@ -30,6 +30,7 @@ const (
 	Takeover  Cause = "takeover"  // the tenant would get state that exists
 	Diversion Cause = "diversion" // a user's name for a topic would mean another topic
 	Overwrite Cause = "overwrite" // a default would undo what the file has never declared
+	Retention Cause = "retention" // a total retention could delete most of the tenant's records
 	Names     Cause = "names"     // the prefix or the namespace differs
 	Removed   Cause = "removed"   // the tenant is no longer in the file
 	Rejected  Cause = "rejected"  // the Kafka API would reject the change too

@@ -89,8 +89,9 @@ export interface Holding {
   fullest_broker?: number;
 }
 
-export type Holder = TenantName & { mode: Mode; resources: Holding[] };
-export type Tenants = { matched: number; tenants: Holder[]; budgets: Holding[] };
+export type TotalRetention = { limit: number; used: number; exempt: number };
+export type Holder = TenantName & { mode: Mode; resources: Holding[]; total_retention?: TotalRetention };
+export type Tenants = { matched: number; tenants: Holder[]; budgets: Holding[]; total_retention?: TotalRetention };
 
 type SeriesName = Record<"pool" | "user" | "application" | "client_id" | "topic", string>;
 export type Rates = Record<Direction, number> & Partial<Record<`${Direction}_limit`, number> & SeriesName>;

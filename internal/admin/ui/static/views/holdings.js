@@ -1,6 +1,6 @@
 // What a tenant holds, and the budgets that all share.
 
-/** @import { Holding } from "../schema.js" */
+/** @import { Holding, TotalRetention } from "../schema.js" */
 import { h } from "../dom.js";
 import { bytes, count, percent } from "../format.js";
 import { badge, bar, dim, small } from "../widgets.js";
@@ -26,6 +26,15 @@ export function holdingCell(holding) {
     fullest_broker !== undefined && utilisation >= 0.01 && small(`${percent(utilisation)} on node ${fullest_broker}`),
     rejections > 0 && badge(`${count(rejections)} rejected`, rejected_by ? "bad" : ""),
   );
+}
+
+/**
+ * Shows a total retention without a bar, because a full one is normal.
+ * @param {TotalRetention} total
+ */
+export function retentionCell({ limit, used, exempt }) {
+  const rest = exempt > 0 && small(`and ${bytes(exempt)} in exempt topics`);
+  return h("div", { class: "holding" }, small("total retention"), bytes(used), " ", dim(`of ${bytes(limit)}`), rest);
 }
 
 /** @param {Holding[]} holdings */

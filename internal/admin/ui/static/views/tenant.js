@@ -12,7 +12,7 @@ import { moreEntries, rejectedEntries, throttledEntries } from "../problems.js";
 import { badge, card, dim, empty, name, rowCount, small } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
 import { tenantGroups } from "./groups.js";
-import { holdingCell } from "./holdings.js";
+import { holdingCell, retentionCell } from "./holdings.js";
 import { rateBar, tenantKind, tenantRows, worstState } from "./tenant_row.js";
 import { tenantTopics } from "./topics.js";
 
@@ -88,7 +88,7 @@ async function problemCards(members, snapshot) {
 
 /** @param {TenantRow} row */
 function limitGrid(row) {
-  const { config, share, held } = row;
+  const { config, share, held, retention } = row;
   /** @type {(label: string, ...content: (Element | string | false)[]) => Element} */
   const cell = (label, ...content) => h("div", { class: "holding" }, small(label), ...content);
   const request = config?.request;
@@ -99,6 +99,7 @@ function limitGrid(row) {
     request && cell("request time", `${Math.round(request.percent)}% `, dim(`of ${request.limit}% of a thread`)),
     share && cell("weight in the broker total", String(share.weight)),
     ...held.map(holdingCell),
+    retention && retentionCell(retention),
   );
 }
 

@@ -1,14 +1,14 @@
 // A tenant as the views show it: its traffic, its limits and what it holds, and its worst state.
 
 /** @import { Tone } from "../widgets.js" */
-/** @import { Client, Direction, Holder, Holding, Policy, Pool, Share, TenantName } from "../schema.js" */
+/** @import { Client, Direction, Holder, Holding, Policy, Pool, Share, TenantName, TotalRetention } from "../schema.js" */
 import { limitName, mainQuota } from "../advice.js";
 import { percent, rate } from "../format.js";
 import { tenantKey } from "../history.js";
 import { NEAR_LIMIT, sharedBar, usageBar } from "../widgets.js";
 import { resourceName } from "./holdings.js";
 
-/** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share}} TenantRow */
+/** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share, retention?: TotalRetention}} TenantRow */
 /** @typedef {{rank: number, text: string, tone: Tone, cause?: string}} State a higher rank is worse */
 
 /** The resources whose idle entries are evicted at the limit, so that a full one does no harm. */
@@ -35,6 +35,7 @@ export function tenantRows(usage, holders, policy) {
   for (const share of policy.tenants) rowOf(share).share = share;
   for (const row of usage) rowOf(row).usage = row;
   for (const holder of holders) if (holder.resources.length > 0) rowOf(holder).held = holder.resources;
+  for (const holder of holders) if (holder.total_retention) rowOf(holder).retention = holder.total_retention;
   // Sessions and producer IDs outlast their clients, also those of a deleted tenant.
   return [...rows.values()].filter((t) => t.pool || t.usage || t.held.some((h) => !TRANSIENT.has(h.resource)));
 }

@@ -10,7 +10,7 @@ import { count } from "../format.js";
 import { add, record, samples, tenantKey } from "../history.js";
 import { tenantLink } from "../links.js";
 import { badge, card, command, dim, empty, name, rowCount, sharedBar, small, sparkline, stateBadge, strong, table } from "../widgets.js";
-import { holdingCell, holdingGrid } from "./holdings.js";
+import { holdingCell, holdingGrid, retentionCell } from "./holdings.js";
 import { fullest, rateBar, tenantKind, tenantRows, totalRate, worstState } from "./tenant_row.js";
 
 const MAX_TENANTS = "2000"; // that the rows are chosen from
@@ -68,7 +68,7 @@ export function recordTenants({ policy, byTenant }) {
 /** @param {Snapshot} snapshot */
 export async function showTenants({ policy, byTenant }) {
   const search = valueOf("tenant-search");
-  const [usage, { tenants, budgets }] = await Promise.all([
+  const [usage, { tenants, budgets, total_retention }] = await Promise.all([
     get("usage", { group: "tenant", sort: "throttle", limit: MAX_TENANTS }),
     get("tenants", { search, limit: MAX_TENANTS }),
   ]);
@@ -80,7 +80,8 @@ export async function showTenants({ policy, byTenant }) {
     : empty("No tenants yet", "A tenant appears when it is created or a user connects.");
   render("tenant-count", rowCount(shown.length, rows.length));
   render("tenant-table", shown.length > 0 ? table(shown, tenantColumns, tenantKey) : placeholder);
-  render("shared-limits", ...sharedCards(policy, budgets));
+  const retention = total_retention && card("Kept by the broker", h("div", { class: "holdings" }, retentionCell(total_retention)));
+  render("shared-limits", ...sharedCards(policy, budgets), retention);
 
   for (const direction of DIRECTIONS) {
     const series = byTenant.clients.map((t) => ({ label: t.pool ?? `user ${t.user}`, values: samples(["tenant", direction, tenantKey(t)]) }));
