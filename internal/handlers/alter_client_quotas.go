@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
@@ -105,6 +106,11 @@ func (c *call) auditQuota(r quota.Result, validateOnly bool) {
 		c.h.audit.Info("quota change validated, not applied", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	default:
 		c.h.audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
+		for _, q := range c.h.Quotas.Lifted(r) {
+			c.h.log.Warn("the user has no limit of this kind, because the override hides the file's quota", append(fields,
+				zap.String("key", q.Key), zap.Float64("hidden", q.Value), zap.String("source", q.File),
+				zap.String("to_restore", "kaasd quota unset --user "+textfile.ShellQuote(q.User)+" --all"))...)
+		}
 		if c.h.clustered() && c.h.Quotas.HasLocalOverrides() {
 			c.h.audit.Warn("the quota change holds on this broker only, until it restarts "+
 				"(kaasd quota set sends it to each broker; quota.model=kafka stores it for all)", fields...)

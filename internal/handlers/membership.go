@@ -36,7 +36,9 @@ func (s *session) trackMember(group, member string) {
 
 // pauseMembers wraps a mute so that the session timeouts of the connection's members are
 // paused while it lasts. The broker does not read their heartbeats during that time.
+// The mute becomes the connection's last wait.
 func (s *session) pauseMembers(m *quota.Mute) server.Mute {
+	s.lastWait = lastWait{cause: m.WaitCause(), mute: m}
 	if len(s.members)+len(s.shareSessions) == 0 {
 		return m
 	}

@@ -5,6 +5,7 @@ import (
 
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/server"
+	"kaasd/internal/tenant"
 )
 
 // Backlog is a store that bounds what each tenant has appended and is not yet durable. It is safe
@@ -44,8 +45,10 @@ func (s *session) admitToStore(size int) server.Mute {
 	}
 	s.heldSince = time.Now()
 	cause := turns.ForDisk
+	s.lastWait = lastWait{cause: tenant.ForDisk}
 	if s.h.clustered() {
 		cause = turns.ForUploads
+		s.lastWait.cause = tenant.ForUploads
 	}
 	mute := &storeMute{turn: turn, start: s.heldSince, stopWatch: stop, endWait: s.BeginWait(cause)}
 	// The length of the wait is unknown, and usually far below maxHold.

@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/tenant"
 )
 
 // RemoteStore is the store of a cluster, whose commits wait for an upload.
@@ -66,7 +67,10 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 	defer pauses.resume()
 	ctx, cancel := context.WithDeadline(c.ctx, start.Add(uploadTimeout(req.TimeoutMs)))
 	defer cancel()
-	if err := c.h.RemoteStore.WaitForCapacity(ctx); err != nil {
+	c.lastWait = lastWait{cause: tenant.ForUploads}
+	err := c.h.RemoteStore.WaitForCapacity(ctx)
+	c.checkAbandoned(c.now)
+	if err := cmp.Or(context.Cause(c.ctx), err); err != nil {
 		return fmt.Errorf("wait for upload capacity: %w", err)
 	}
 	return nil

@@ -145,6 +145,9 @@ func (c *call) awaitMute(m server.Mute) error {
 		case <-parked.Done():
 		}
 	}
+	if c.header.Key == kafka.KeyProduce {
+		c.checkAbandoned(start)
+	}
 	c.now = c.now.Add(time.Since(start))
 	c.image = c.h.Metadata.Image()
 	return context.Cause(c.ctx)

@@ -70,7 +70,7 @@ func (s *session) checkSASLState(c *call) (codec.Message, error) {
 		return &message.SaslHandshakeResponse{ErrorCode: c.code(errMidLogin), Mechanisms: s.h.mechanisms(s.conn.Listener.Name)}, nil
 	}
 	if s.sasl.state == saslDone {
-		return nil, errExpired
+		return nil, s.login.Load().expiredError()
 	}
 	return nil, fmt.Errorf("unexpected %s request before authentication", c.header.Key)
 }

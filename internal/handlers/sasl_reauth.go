@@ -2,7 +2,7 @@ package handlers
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
 	"time"
 
 	"kaasd/internal/auth"
@@ -56,7 +56,15 @@ func (s *session) expired(now time.Time) bool {
 	return l != nil && l.lifetime > 0 && now.Sub(l.at) >= l.lifetime
 }
 
-var errExpired = errors.New("SASL session expired without re-authentication (connections.max.reauth.ms)")
+// expiredError says when and why the session has expired.
+func (l *login) expiredError() error {
+	expiry := l.at.Add(l.lifetime)
+	cause := "connections.max.reauth.ms"
+	if l.token != nil && !expiry.Before(l.token.Expires) {
+		cause = "the token's expiry"
+	}
+	return fmt.Errorf("SASL session expired without re-authentication (%s) at %s", cause, expiry.UTC().Format(time.RFC3339))
+}
 
 // mustReauthenticate reports whether only SASL requests are allowed, because
 // re-authentication is in progress or the session has expired.

@@ -53,6 +53,7 @@ type session struct {
 	rejected   rejectedBatches
 	heldLogs   heldLogs
 	moveWaits  moveWaits
+	lastWait   lastWait
 	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
 	flow        turns.Flow // for Backlog.AdmitProduce

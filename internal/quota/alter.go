@@ -197,6 +197,30 @@ func (e *Enforcer) merge(c *change, base model.Limits) {
 	c.result.New = m.Combine(c.next, base)
 }
 
+// LiftedQuota is a user's quota in a file that an override hides and does not replace.
+type LiftedQuota struct {
+	User, Key string
+	Value     float64
+	File      string // "credentials file" or "policy file"
+}
+
+// Lifted returns the quotas of the files that do not apply after an accepted change, by key.
+func (e *Enforcer) Lifted(r Result) (lifted []LiftedQuota) {
+	entity, err := e.model.ParseEntity(r.Components)
+	if err != nil || !e.model.OverridesAllKeys || maps.Equal(r.Old, r.New) {
+		return nil
+	}
+	e.mu.RLock()
+	base := e.base.get(entity)
+	e.mu.RUnlock()
+	for _, key := range slices.Sorted(maps.Keys(base)) {
+		if _, applies := r.New[key]; !applies {
+			lifted = append(lifted, LiftedQuota{User: entity.User.Name, Key: key, Value: base[key], File: e.baseFile(entity, key)})
+		}
+	}
+	return lifted
+}
+
 func (c *change) reject(err *kafka.Error) {
 	c.result = Result{Components: c.result.Components, Err: err}
 }

@@ -19,6 +19,7 @@ import (
 // Request they do not queue, because that throttle is capped at one window;
 // but see JoinPoolWork.
 // A pool or topic rule does not hold a request that fits into an equal part of it.
+// A produce quota does not hold a small one.
 // Topic rules are separate; see JoinTopic.
 func (c *Client) Join(k model.Kind, size int, now time.Time) *Mute {
 	if c.rejected != nil {
@@ -30,7 +31,7 @@ func (c *Client) Join(k model.Kind, size int, now time.Time) *Mute {
 	}
 	var longest *Mute
 	if b := c.bucket(k); b != nil {
-		longest = c.join(b, size, maxWait, at)
+		longest = c.join(b, size, k == model.Produce, maxWait, at)
 	}
 	if k >= sharedKinds {
 		return longest
@@ -88,7 +89,7 @@ func (c *Client) joinShared(limits []*sharedLimit, size int, maxWait int64, now 
 		if maySpare && l.parts.admit(l.bucket, c.id, l.bucket.SizeOrAverage(size), at) {
 			continue
 		}
-		longest = LongerMute(longest, c.join(l.bucket, size, maxWait, at), now)
+		longest = LongerMute(longest, c.join(l.bucket, size, false, maxWait, at), now)
 	}
 	return longest
 }
@@ -107,8 +108,8 @@ func LongerMute(a, b *Mute, now time.Time) *Mute {
 	return a
 }
 
-func (c *Client) join(b *bucket.Bucket, size int, maxWait, at int64) (m *Mute) {
-	b.Join(size, maxWait, at, func(t bucket.Throttle) *bucket.Mute {
+func (c *Client) join(b *bucket.Bucket, size int, spareSmall bool, maxWait, at int64) (m *Mute) {
+	b.Join(size, spareSmall, maxWait, at, func(t bucket.Throttle) *bucket.Mute {
 		m = c.mute(t)
 		return &m.state
 	})

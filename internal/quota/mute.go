@@ -5,7 +5,9 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
+	holdings "kaasd/internal/tenant"
 )
 
 // Mute is an active throttle on one connection. Only that connection's goroutine may
@@ -57,6 +59,22 @@ func (m *Mute) Done() {
 	m.updateTraffic((*usage.Counter).EndMute)
 	m.cause.EndMute(m.client.clock)
 	m.state.Done()
+}
+
+// PassTurn reports that the request for which Join held the connection is discarded. It may follow Done.
+func (m *Mute) PassTurn() { m.state.PassTurn() }
+
+// WaitCause returns the kind of limit that mutes the connection.
+func (m *Mute) WaitCause() holdings.WaitCause {
+	switch {
+	case m.shared == nil:
+		return holdings.ForQuota
+	case m.shared.scope == report.ScopeTopic:
+		return holdings.ForTopicRule
+	case m.shared.scope == report.ScopeBroker:
+		return holdings.ForBrokerTotal
+	}
+	return holdings.ForTenantLimit
 }
 
 // updateTraffic calls update for the counters of the client and of the shared limit,

@@ -55,6 +55,7 @@ type conn struct {
 	mutedUntil    atomic.Int64                  // Unix milliseconds; 0 unless muted
 	watched       bool                          // registered with hangupPoller; set before paused
 	disconnected  atomic.Bool                   // reported by hangupPoller
+	unreadAtAbort atomic.Bool                   // the socket had input when abort closed it
 	abortQueued   bool                          // queued for disconnect; owned by the monitor
 	pool          atomic.Pointer[mempool.Pool]  // pool of the latest reservation
 	readProgress  atomic.Int64                  // Unix ns of the last progress on a frame that holds memory, or 0
@@ -84,6 +85,9 @@ type conn struct {
 	toDiscard      int           // unread bytes of a frame that will not be served
 	oneWay         bool          // the current request is one-way; see one_way.go
 	sentOneWay     bool          // any request was
+	oneWayUnserved bool          // the last request was, and has not been served
+	waited         inputWait     // see abandoned.go
+	sentFirstByte  bool          // of the current request's response
 	finishing      bool          // only one-way requests are served
 	leftOver       bool          // counted in Server.leftOver
 	lingering      bool          // counted in Server.lingering
@@ -106,6 +110,7 @@ func newConn(s *Server, a *acceptor, nc net.Conn, host string, now time.Time) *c
 	}
 	c.writer.conn = c
 	c.request.park, c.request.reserve, c.request.peerGone = c.park, c.reserve, c.peerGone
+	c.request.abandonedAfter = c.abandonedAfter
 	return c
 }
 
@@ -142,6 +147,7 @@ func (c *conn) serveAll() (err error) {
 		if timedOut && !session.Established() {
 			session.LoginTimedOut()
 		}
+		c.warnOfDiscardedOneWay(session, err)
 		return err
 	}
 }
@@ -241,6 +247,9 @@ func (c *conn) interrupt(now time.Time) {
 
 // abort closes the connection immediately.
 func (c *conn) abort(reason error) {
+	if unread, _ := c.peek(); unread > 0 {
+		c.unreadAtAbort.Store(true)
+	}
 	c.endLife(reason)
 	c.push()
 	c.reset.prepareClose(c.stopping())

@@ -87,6 +87,10 @@
 // other requests are neither served nor charged. At most a quarter of the
 // connection limit may wait in this way.
 //
+// A disconnect can hide behind requests that exceed the receive buffer. After a
+// mute of a second or more, the connection looks for it before it serves the next
+// Produce request; see abandoned.go.
+//
 // # Overload
 //
 // Four files hold the policies that matter only under overload:

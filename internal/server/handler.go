@@ -44,6 +44,10 @@ type Session interface {
 	// request is served even after its client has disconnected.
 	OneWay(head []byte) bool
 
+	// Abandoned is called for each Produce request that is discarded because its client left
+	// during the last Mute. The request may not have been admitted.
+	Abandoned()
+
 	// Serve handles one request. r is valid until Serve returns, and r.Frame until the
 	// response is written or the frame is dropped. An error closes the connection
 	// without a response.
@@ -91,12 +95,20 @@ type Request struct {
 	frame *frame // nil if Frame aliases the read buffer
 	park  func(context.Context) (context.Context, func())
 
-	reserve  func(bytes int64) error
-	peerGone func() bool
+	reserve        func(bytes int64) error
+	peerGone       func() bool
+	abandonedAfter func(wait time.Duration) bool
 }
 
 // PeerGone reports whether the client has closed the connection. It does not block.
 func (r *Request) PeerGone() bool { return r.peerGone != nil && r.peerGone() }
+
+// AbandonedAfter reports whether the client of a Produce request has left during a wait of the
+// handler. If so, the request's context is canceled. A one-way request is never abandoned. After a
+// long wait, the call can block for 150 ms.
+func (r *Request) AbandonedAfter(wait time.Duration) bool {
+	return r.abandonedAfter != nil && r.abandonedAfter(wait)
+}
 
 // Reserve grows the request's memory reservation to the given size, for a response that
 // is much larger than its request. The memory is released after the response is written.

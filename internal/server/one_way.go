@@ -2,11 +2,15 @@ package server
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+	"io"
 	"syscall"
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/limit"
 )
 
 // A one-way request (Produce with acks=0) is complete for the client once it is written.
@@ -100,6 +104,9 @@ func (c *conn) discardUntilOneWay(session Session) error {
 		if session.OneWay(head) {
 			return nil
 		}
+		if isProduce(head) && c.waited != notWaited && c.ctx.Err() != nil {
+			session.Abandoned()
+		}
 		c.toDiscard = sizeBytes + size
 	}
 	return context.Cause(c.life)
@@ -139,4 +146,39 @@ func (c *conn) extendShutdownRead(due *time.Time) bool {
 	}
 	c.nc.SetReadDeadline(*due)
 	return true
+}
+
+// warnOfDiscardedOneWay tells the operator if the broker ends a connection that has unserved one-way
+// requests, because their producer cannot notice the loss.
+func (c *conn) warnOfDiscardedOneWay(session Session, reason error) {
+	if cause := context.Cause(c.life); cause != nil {
+		reason = cause
+	}
+	byClient := errors.Is(reason, io.EOF) || errors.Is(reason, io.ErrUnexpectedEOF) || isDisconnect(reason)
+	if byClient || errors.Is(reason, errTooManyLeftOver) || !c.hasUnservedOneWay(session) {
+		return
+	}
+	const message = "closing a connection discards its acks=0 requests, and the producer gets no error; produce with acks=1 or acks=all"
+	user := session.Name()
+	if suppressed, ok := c.server.logLimiter.Allow(message+" "+logGroup(c.host), user, time.Now()); ok {
+		c.server.log.Warn(message, append(c.fields(reason), zap.String("user", user), limit.Suppressed(suppressed))...)
+	}
+}
+
+// hasUnservedOneWay does not read. It takes any input of a connection that has sent one-way requests
+// for more of them.
+func (c *conn) hasUnservedOneWay(session Session) bool {
+	next := c.buf[c.first:c.end]
+	switch {
+	case c.oneWayUnserved:
+		return true
+	case c.sentOneWay:
+		unread, _ := c.peek()
+		return len(next) > 0 || unread > 0 || c.unreadAtAbort.Load()
+	case c.toDiscard > 0 || len(next) < sizeBytes:
+		return false
+	}
+	head := next[sizeBytes:]
+	length := int(min(binary.BigEndian.Uint32(next), headBytes))
+	return len(head) >= length && session.OneWay(head[:length])
 }

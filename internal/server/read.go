@@ -61,7 +61,15 @@ func (c *conn) readRequest(session Session) ([]byte, *frame, error) {
 	if err != nil {
 		return nil, nil, c.readError(err, timeoutErr)
 	}
+	produce := isProduce(c.buf[c.first+sizeBytes : c.end])
 	bytes, f, err := c.readBody(session, size, deadline)
+	abandoned := c.checkAbandoned(produce, err)
+	if abandoned {
+		f.free()
+		session.Abandoned()
+		c.disconnect()
+		return nil, nil, errDisconnected
+	}
 	if err != nil {
 		f.free()
 		return nil, nil, c.readError(err, timeoutErr)
@@ -118,6 +126,7 @@ func (c *conn) readHead(session Session) (int, error) {
 	}
 	c.oneWay = session.OneWay(head)
 	c.sentOneWay = c.sentOneWay || c.oneWay
+	c.oneWayUnserved = c.oneWay
 	return size, nil
 }
 

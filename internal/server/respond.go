@@ -29,6 +29,11 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 		d.drop()
 		return err
 	}
+	c.oneWayUnserved = false
+	if c.sentFirstByte && resp.Payload != nil {
+		c.sentFirstByte = false
+		d.response.Payload = afterFirstByte{resp.Payload}
+	}
 	c.turn.AddWork(resp.Work)
 	if produce {
 		c.server.largeWork.observe(len(bytes), resp.Work, c.request.Received)

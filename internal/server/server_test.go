@@ -58,7 +58,7 @@ type handler struct {
 	sent            func(work time.Duration)
 	name            func() string // result of Name
 
-	connected, ended atomic.Int32
+	connected, ended, abandoned atomic.Int32
 }
 
 func (h *handler) Connect(c Conn) (Session, error) {
@@ -81,7 +81,9 @@ func (s *session) Admit(size int, head []byte) (Mute, error) {
 	return nil, nil
 }
 
-func (s *session) OneWay(head []byte) bool { return bytes.HasPrefix(head, []byte("one-way")) }
+func (s *session) OneWay(head []byte) bool {
+	return bytes.HasPrefix(bytes.TrimPrefix(head, []byte{0, 0}), []byte("one-way")) // after any Produce key
+}
 
 func (s *session) Serve(ctx context.Context, r *Request) (Response, error) {
 	return s.handler.serve(ctx, r)
@@ -105,6 +107,7 @@ func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
 
 func (s *session) BeginWait(turns.Cause) func() { return func() {} }
 func (s *session) LoginTimedOut()               {}
+func (s *session) Abandoned()                   { s.handler.abandoned.Add(1) }
 func (s *session) End()                         { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.

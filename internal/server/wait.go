@@ -26,11 +26,14 @@ func (c *conn) mute(m Mute) error {
 	defer c.mutedUntil.Store(0)
 	var timer *time.Timer
 	gone := c.ctx.Done()
+	start := time.Now()
+	c.waited = max(c.waited, waitedBriefly)
 	for {
 		changed := m.Changed() // before Remaining, so that no change is missed
 		now := time.Now()
 		left := m.Remaining(now)
 		if left <= 0 {
+			c.noteWait(now.Sub(start))
 			return nil
 		}
 		c.mutedUntil.Store(now.Add(left).UnixMilli())

@@ -57,6 +57,7 @@ type account struct {
 	rejections [NumResources]atomic.Int64
 	traffic    [numTraffic]atomic.Int64
 	waits      turns.Waits
+	abandoned  [numWaitCauses]atomic.Int64
 	allowance  allowance
 
 	lastRejected [NumResources]atomic.Pointer[rejectedGrowth]

@@ -31,6 +31,9 @@ var (
 		"Time that the broker spent on the tenant's requests.", "pool", "user")
 	waitSecondsDesc = metric.NewDesc("kaasd_tenant_wait_seconds_total",
 		"Time in which a request of the tenant waited for its turn at the cpu, the disk, the uploads or the downloads.", resourceLabels...)
+	abandonedDesc = metric.NewDesc("kaasd_tenant_abandoned_requests_total",
+		"Produce requests that were discarded because their client left while they waited for a limit or the store.",
+		"pool", "user", "waited_for")
 	budgetUsageDesc = metric.NewDesc("kaasd_budget_usage",
 		"What all tenants hold of a resource, in bytes or as a count.", "resource")
 	budgetLimitDesc = metric.NewDesc("kaasd_budget_limit",
@@ -38,8 +41,8 @@ var (
 )
 
 // Collector exports a Ledger. Unowned state always has series. Users compete for theirs, and so
-// do pools: first those with a recent rejection, then those with the largest part of any
-// resource or of their limit.
+// do pools: first those with a recent rejection or abandoned request, then those with the largest
+// part of any resource or of their limit.
 type Collector struct {
 	ledger *Ledger
 
@@ -98,7 +101,7 @@ func (c *Collector) HasSeries(pool string) bool {
 func (*Collector) Descs() []*metric.Desc {
 	return []*metric.Desc{
 		usageDesc, limitDesc, fairLimitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, waitSecondsDesc,
-		budgetUsageDesc, budgetLimitDesc,
+		abandonedDesc, budgetUsageDesc, budgetLimitDesc,
 	}
 }
 
@@ -187,7 +190,7 @@ func (b *seriesBudget) assign(rows map[[2]string]*Status, tenants []*tenantSerie
 }
 
 func (t *tenantSeries) observe(s Status, totals Amounts, now time.Time) {
-	if s.Counters.Rejections != t.counter.Reported.Rejections {
+	if s.Counters.Rejections != t.counter.Reported.Rejections || s.Counters.Abandoned != t.counter.Reported.Abandoned {
 		t.rejectedAt = now
 	}
 	t.status = s
@@ -251,6 +254,11 @@ func (s *Status) collect(out *metric.Table, pool, user string) {
 		always := cause == turns.ForCPU && user != UnownedLabel
 		if waited := s.Counters.Waited[cause]; waited > 0 || always {
 			out.Counter(waitSecondsDesc, waited.Seconds(), pool, user, cause.String())
+		}
+	}
+	for cause := range numWaitCauses {
+		if n := s.Counters.Abandoned[cause]; n > 0 {
+			out.Counter(abandonedDesc, float64(n), pool, user, cause.String())
 		}
 	}
 	if user != UnownedLabel {

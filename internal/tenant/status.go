@@ -40,6 +40,7 @@ type Counters struct {
 	ProducedBytes, FetchedBytes int64
 	RequestTime                 time.Duration
 	Waited                      [turns.NumCauses]time.Duration
+	Abandoned                   [numWaitCauses]int64
 }
 
 // Plus returns the sum of two Counters.
@@ -54,6 +55,9 @@ func (c Counters) add(other Counters, sign int64) Counters {
 	}
 	for cause, d := range other.Waited {
 		c.Waited[cause] += time.Duration(sign) * d
+	}
+	for cause, n := range other.Abandoned {
+		c.Abandoned[cause] += sign * n
 	}
 	c.ProducedBytes += sign * other.ProducedBytes
 	c.FetchedBytes += sign * other.FetchedBytes
@@ -100,6 +104,9 @@ func (l *Ledger) status(a *account) Status {
 	}}
 	for c := range turns.NumCauses {
 		s.Counters.Waited[c] = a.waits.Waited(c).Total
+	}
+	for c := range numWaitCauses {
+		s.Counters.Abandoned[c] = a.abandoned[c].Load()
 	}
 	s.Waiting = a.waits.Longest()
 	s.StatusConnections = a.allowance.connections.Load()

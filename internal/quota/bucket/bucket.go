@@ -247,6 +247,7 @@ func differs(a, b float64) bool { return math.Abs(a-b) > rateTolerance*b }
 func (b *Bucket) adjustLimit(old, lim *rateLimit) {
 	lim.id = old.id
 	lim.quiet.Store(old.quiet.Load())
+	lim.smallJoinsPaidAt.Store(old.smallJoinsPaidAt.Load())
 	b.limit.Store(lim)
 	old.next.Store(lim)
 }

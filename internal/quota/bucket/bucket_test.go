@@ -82,7 +82,7 @@ func TestHoldQueueEndsWithItsLastConnection(t *testing.T) {
 	b.Charge(10_000, 0)
 	var held []*Mute
 	for range MaxJoin + 2 {
-		b.Join(100, MaxDebt, 0, func(t Throttle) *Mute {
+		b.Join(100, false, MaxDebt, 0, func(t Throttle) *Mute {
 			held = append(held, startMute(t))
 			return held[len(held)-1]
 		})

@@ -11,8 +11,9 @@ const MaxJoin = 16
 
 // Join calls start if a new connection must wait before a request of size units, and
 // queues the mute that start has begun. size is 0 if it is unknown. With a maxWait below
-// MaxDebt, the connection waits no longer than that and does not queue.
-func (b *Bucket) Join(size int, maxWait, at int64, start func(Throttle) *Mute) {
+// MaxDebt, the connection waits no longer than that and does not queue. With spareSmall, a
+// small request may pass; see join_small.go.
+func (b *Bucket) Join(size int, spareSmall bool, maxWait, at int64, start func(Throttle) *Mute) {
 	queues := &b.meter.holds
 	queues.mu.Lock()
 	defer queues.mu.Unlock()
@@ -22,6 +23,9 @@ func (b *Bucket) Join(size int, maxWait, at int64, start func(Throttle) *Mute) {
 		return
 	}
 	if !queued && b.joined.Add(1) <= MaxJoin {
+		return
+	}
+	if spareSmall && lim.admitSmall(size, at) {
 		return
 	}
 	m := start(Throttle{bucket: b, limit: lim, paidAt: at + min(max(debt, 0), maxWait), at: at})
@@ -51,7 +55,8 @@ type holdQueue struct {
 	mutes list.List // of *Mute, oldest first
 	size  int       // of all queued requests
 
-	releasedAt   int64 // ticks: when the previous connection was released
+	released     *Mute // of the previous connection
+	releasedAt   int64 // ticks: when it was released
 	releasedSize int   // of its request; 0 before the first release
 }
 
@@ -103,9 +108,22 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 		// the delays would add up and lower the rate.
 		late := min(-wait, max(now-m.bucket.zeroAt.Load(), 0), m.limit.burst)
 		q.releasedAt, q.releasedSize = now-late, m.held.size
+		q.released = m
 		h.removeLocked(m)
 	}
 	return wait
+}
+
+// PassTurn reports that the request for which Join held the connection will not be charged, so the
+// next one need not leave a gap for it. It may follow Done, and has no effect on other mutes.
+func (m *Mute) PassTurn() {
+	h := &m.bucket.meter.holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if q := h.byBucket[m.bucket]; q != nil && q.released == m {
+		q.releasedSize = 0
+		q.mutes.Front().Value.(*Mute).wake()
+	}
 }
 
 func (h *holdQueues) remove(m *Mute) {

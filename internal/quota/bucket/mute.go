@@ -17,7 +17,7 @@ type Conn interface {
 type Mute struct {
 	conn    Conn
 	bucket  *Bucket
-	limit   *rateLimit    // the last one that Remaining has seen
+	limit   *rateLimit    // the last one that Remaining has seen; nil after Done
 	paidAt  int64         // ticks: when the debt of the request is paid under limit
 	until   int64         // ticks: when the mute ends, never later than announced
 	changed chan struct{} // buffered; see Changed
@@ -35,6 +35,9 @@ func (m *Mute) Start(t Throttle, conn Conn) {
 // Remaining returns how much longer the mute lasts. It follows a raised limit but not a
 // lowered one, and ends the mute if the connection is no longer charged to the bucket.
 func (m *Mute) Remaining(now time.Time) time.Duration {
+	if m.limit == nil {
+		return 0
+	}
 	at := m.bucket.meter.clock.Ticks(now)
 	for next := m.limit.next.Load(); next != nil; next = m.limit.next.Load() {
 		m.follow(next)
@@ -84,4 +87,5 @@ func (m *Mute) Done() {
 		b.schedule.reset(tail, m.until)
 	}
 	b.meter.mutes.remove(m)
+	m.limit = nil // a mute that is kept for PassTurn must not retain the chain of limits
 }

@@ -47,7 +47,7 @@ func ToDuration(ticks int64) time.Duration { return time.Duration((ticks + tick 
 // ToSeconds converts ticks to seconds.
 func ToSeconds(ticks int64) float64 { return float64(ticks) / float64(Second) }
 
-// rateLimit is a bucket's rate. It is immutable except for quiet, and for next, which points to its
+// rateLimit is a bucket's rate. It is immutable except for its last three fields. next points to its
 // replacement. Muted connections follow that chain to rescale their debt. Code that only
 // needs to recognize a limit keeps its id, so that the chain can be garbage collected.
 type rateLimit struct {
@@ -60,8 +60,9 @@ type rateLimit struct {
 	maxDebt     int64   // ticks
 	since       int64   // ticks: when it took effect
 
-	next  atomic.Pointer[rateLimit]
-	quiet quietUsage
+	next             atomic.Pointer[rateLimit]
+	quiet            quietUsage
+	smallJoinsPaidAt atomic.Int64 // ticks; see admitSmall
 }
 
 func newLimit(m *Meter, rate float64, r model.Rule, since int64) *rateLimit {

@@ -1,0 +1,36 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/quota"
+	"kaasd/internal/tenant"
+)
+
+// lastWait is what most recently delayed a connection's requests.
+type lastWait struct {
+	cause tenant.WaitCause
+	mute  *quota.Mute // nil if that was the store
+}
+
+// Abandoned counts a Produce request that is discarded because its client left during a wait.
+// The next connection that the same limit holds gets its turn.
+func (s *session) Abandoned() {
+	if m := s.lastWait.mute; m != nil {
+		m.PassTurn()
+	}
+	h := s.holding.Load()
+	if h == nil { // it is the connection's first request
+		h = s.h.Tenants.Open(s.ownerWith(s.admission.clientID))
+		defer h.Close()
+	}
+	h.CountAbandoned(s.lastWait.cause)
+}
+
+// checkAbandoned follows a wait of a Produce request that has been read. If the client has left, it
+// counts the request, and c.ctx is canceled.
+func (c *call) checkAbandoned(waitStart time.Time) {
+	if c.request.AbandonedAfter(time.Since(waitStart)) {
+		c.Abandoned()
+	}
+}

@@ -1,0 +1,76 @@
+package handlers
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/server"
+	"kaasd/internal/tenant"
+)
+
+func (r *fixture) expectAbandoned(cause tenant.WaitCause, want int64) {
+	r.t.Helper()
+	var total tenant.Counters
+	for _, s := range r.Tenants.Tenants() {
+		total = total.Plus(s.Counters)
+	}
+	if total.Abandoned[cause] != want {
+		r.t.Errorf("got the abandoned requests %v, want %d for the %s", total.Abandoned, want, cause)
+	}
+}
+
+func TestAbandonedRequestOfGroupMemberPassesItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+		defer r.runGroups()()
+		p := r.connect(plainListener)
+		member := p.newMember(5, joinRequest("g", "")).MemberID
+		p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
+		frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
+		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}})
+		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
+		holdAnother := func() (m server.Mute) {
+			for m == nil {
+				m, _ = r.connect(plainListener).session.Admit(len(frame), head(frame))
+			}
+			return m
+		}
+		holdAnother().Done()
+		first, _ := p.session.Admit(len(frame), head(frame))
+		second := holdAnother()
+		defer second.Done()
+
+		time.Sleep(2 * time.Second)
+		if first.Remaining(time.Now()) > 0 || second.Remaining(time.Now()) <= 0 {
+			t.Fatal("want only the member to be released once the debt is paid")
+		}
+		first.(*memberMute).Done()
+		p.session.Abandoned()
+		if left := second.Remaining(time.Now()); left > 0 {
+			t.Errorf("the next connection waits %v for a discarded request", left)
+		}
+		r.expectAbandoned(tenant.ForQuota, 1)
+	})
+}
+
+func TestRequestAbandonedAtTheDiskLeavesTheBacklog(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+	backlog := &closedBacklog{turn: make(chan struct{})}
+	r.Backlog = backlog
+	p := r.connect(plainListener)
+	frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
+	mute, _ := p.session.Admit(len(frame), head(frame))
+	mute.Done()
+	p.session.Abandoned()
+	p.session.End()
+	r.expectAbandoned(tenant.ForDisk, 1)
+	if open := backlog.open.Load(); open != 0 {
+		t.Errorf("got %d open requests, want none", open)
+	}
+}

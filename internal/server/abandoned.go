@@ -1,0 +1,150 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A producer that times out closes its connection, and sends the same records on a new one. Serving the
+// abandoned request would spend the limit on copies, so that more producers time out behind it.
+//
+// The monitor misses such a disconnect if the request exceeds the socket's receive buffer, because the FIN
+// waits in the client's kernel behind the rest of it. After a long wait, the connection therefore checks again:
+//
+//  1. It reads the request, and allows a round trip for the FIN.
+//  2. If another request follows, the FIN can be behind that one too. Reading on would hold memory through the
+//     next mute. Instead, the connection sends the first byte of the response early, which is 0 for any
+//     size below 16 MiB. A closed socket answers with a reset, and an open one with an acknowledgement.
+const (
+	// longWait is below the timeouts of clients. After a shorter wait, a client that has left did not give
+	// up but exited, and its request is served.
+	longWait = time.Second
+
+	minHangupDelay = 2 * time.Millisecond // lets a proxy pass a disconnect on
+	maxHangupDelay = 50 * time.Millisecond
+)
+
+// inputWait says how long mutes have delayed a connection's unread input.
+type inputWait uint8
+
+const (
+	notWaited inputWait = iota
+	waitedBriefly
+	waitedLong
+)
+
+// noteWait is called at the end of a mute. A request that arrives later has not waited for it.
+func (c *conn) noteWait(length time.Duration) {
+	if length >= longWait && !c.drained() {
+		c.waited = waitedLong
+	}
+}
+
+// drained reports whether neither data nor an EOF is waiting to be read.
+func (c *conn) drained() bool {
+	if c.end > c.first {
+		return false
+	}
+	_, err := c.peek()
+	return err == unix.EAGAIN
+}
+
+// checkAbandoned is called after the body of a request was read, or failed with readErr. It reports whether
+// that is a Produce request whose client has left during a wait.
+func (c *conn) checkAbandoned(produce bool, readErr error) bool {
+	if c.waited == notWaited || c.finishing {
+		return false
+	}
+	gone := false
+	switch {
+	case !produce || c.oneWay:
+		if c.waited == waitedLong && !c.drained() {
+			return false // the next request has waited too
+		}
+	case readErr != nil: // the client may have timed out while it was writing
+		gone = c.life.Err() == nil && c.peerGone()
+	case c.waited == waitedLong:
+		gone = c.clientLeft()
+	}
+	if !gone {
+		c.waited = notWaited
+	}
+	return gone
+}
+
+// abandonedAfter implements Request.AbandonedAfter.
+func (c *conn) abandonedAfter(wait time.Duration) bool {
+	if !c.oneWay && wait >= longWait && c.clientLeft() {
+		c.disconnect()
+	}
+	if c.oneWay || c.ctx.Err() == nil || c.life.Err() != nil {
+		return false
+	}
+	c.waited = waitedLong // also the requests behind this one
+	return true
+}
+
+// clientLeft is peerGone for a Produce request that has been read and will get a response.
+func (c *conn) clientLeft() bool {
+	if c.raw == nil {
+		return false
+	}
+	if c.awaitHangup() {
+		return true
+	}
+	// Pipelined responses must go first, and cause the reset themselves.
+	if c.drained() || c.sentFirstByte || c.pipeline.pending() {
+		return false
+	}
+	c.sentFirstByte = true
+	c.writer.coalesce = false
+	c.writer.alone = false
+	if err := c.writer.write(firstByte{}, false); err != nil {
+		return true
+	}
+	// On a busy link, the answer queues behind the client's data.
+	for due := time.Now().Add(maxHangupDelay); c.awaitsAck() && !c.peerGone() && time.Now().Before(due); {
+		time.Sleep(minHangupDelay)
+	}
+	return c.awaitHangup()
+}
+
+// awaitHangup is peerGone that allows for packets in transit.
+func (c *conn) awaitHangup() bool {
+	if c.peerGone() {
+		return true
+	}
+	time.Sleep(min(minHangupDelay+2*c.roundTrip(), maxHangupDelay))
+	return c.peerGone()
+}
+
+// firstByte is the start of the size of a response that is not yet known.
+type firstByte struct{}
+
+func (firstByte) Size() int { return 1 }
+func (firstByte) Release()  {}
+
+func (firstByte) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write([]byte{0})
+	return int64(n), err
+}
+
+// afterFirstByte is the rest of that response.
+type afterFirstByte struct{ Payload }
+
+func (p afterFirstByte) Size() int { return p.Payload.Size() - 1 }
+
+func (p afterFirstByte) WriteTo(w io.Writer) (int64, error) {
+	var whole bytes.Buffer
+	if _, err := p.Payload.WriteTo(&whole); err != nil {
+		return 0, err
+	}
+	if whole.Next(1)[0] != 0 {
+		return 0, errors.New("the response to a throttled Produce request exceeds 16 MiB")
+	}
+	return whole.WriteTo(w)
+}
