@@ -21,6 +21,7 @@ trap stop EXIT
 kaasd() {
   if [ "$1" = init ]; then unset KAASD_LISTENERS; "$BINARY" init --listen "$listen" "${@:2}"; return; fi
   if [ "$1" != start ]; then "$BINARY" "$@"; return; fi
+  if [ $# = 1 ]; then export KAASD_LISTENERS=PLAINTEXT://$listen; fi
   stop
   : >broker.log
   "$BINARY" "$@" --log-disk-reserve 0 >>broker.log 2>&1 &
@@ -55,7 +56,7 @@ func TestGuides(t *testing.T) {
 	t.Parallel()
 	const defaults = "export KAASD_LISTENERS=PLAINTEXT://localhost:9092 KAASD_BOOTSTRAP_SERVER=localhost:9092\n"
 	const shared = "kaasd init\nkaasd start kaasd.yaml\nkaasd profile save admin --command-config admin.properties\n"
-	const anonymousProducer = `\{client_id="",quota="produce",user="ANONYMOUS"\} [1-9]`
+	const checkout = `\{client_id="",quota="produce",user="shop.checkout"\} [1-9]`
 	const shop = "kaasd tenant create shop --namespace --profile admin\nkaasd profile save shop --command-config shop.properties\n" +
 		"kaasd topic create orders --profile shop\n"
 	const webAndAds = "kaasd tenant create web --namespace --profile admin\n" +
@@ -76,14 +77,16 @@ func TestGuides(t *testing.T) {
 		{"README#Share a broker among teams", "", []string{
 			`wrote shop\.properties`, `namespace +true`, `\nproduce +\S+ \S+ +1\.0 MiB/s +throttled \d+% of the time`,
 		}},
-		{"getting-started", defaults + realKafkaTools, []string{
-			`producer_byte_rate +none +-> 1 MiB/s`, `produce +1 MiB/s +user +override`, `added alice`,
-			`limit_bytes_per_second` + anonymousProducer, `bytes_total` + anonymousProducer,
-			`throttled_requests_total` + anonymousProducer, `throttle_seconds_total` + anonymousProducer,
-			`Completed updating config for user ANONYMOUS`, `user-principal 'alice' are .*consumer_byte_rate=2097152.0`, steadyRate(),
-			`produced .* throttled for`, `produced 1 record to orders`, `alice +1 MiB/s +2 MiB/s`, `connection +50/s +ip-default`,
-			`kaasd_group_lag\{group="billing",topic="orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
-			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +1\.0 MiB/s`,
+		{"getting-started", realKafkaTools, []string{
+			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +10\.0 MiB/s`,
+			`added shop\.checkout`, `produced 1 record to orders`, `(?m)^hello$`,
+			`producer_byte_rate +none +-> 1 MiB/s`, `produced .* throttled for`,
+			`shop\.checkout .* throttled \d+% by a produce quota`, `produce +1 MiB/s +user +override`,
+			`limit_bytes_per_second` + checkout, `bytes_total` + checkout,
+			`throttled_requests_total` + checkout, `throttle_seconds_total` + checkout,
+			`kaasd_group_lag\{group="shop.billing",topic="shop.orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
+			`user-principal 'shop.checkout' are producer_byte_rate=1048576.0`,
+			`Completed updating config for user ANONYMOUS`, steadyRate(),
 		}},
 		{"security", "", []string{
 			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
