@@ -19,8 +19,10 @@ import (
 
 const (
 	firstReadBytes = 64 << 10 // covers the directories of most objects
-	readAhead      = 8        // summaries that Directories loads at once
-	parallelReads  = 16       // for the objects that a summary does not cover
+	readAhead      = 80       // summaries that Directories loads at once; a WAL of 2,400 objects has 75
+	largeReadAhead = 8        // the same for large or incomplete summaries, which bounds memory and requests
+	largeHeadBytes = 256 << 10
+	parallelReads  = 16 // for the objects that a summary does not cover
 	readAttempts   = 3
 )
 
@@ -64,15 +66,24 @@ func (r Reader) Directories(ctx context.Context, first, last int64) iter.Seq2[Di
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		var queue []chan result
-		for next := first; next <= last || len(queue) > 0; queue = queue[1:] {
+		var turns []context.CancelFunc // let the groups in queue make large reads
+		for next := first; next <= last || len(queue) > 0; queue, turns = queue[1:], turns[1:] {
 			for next <= last && len(queue) < readAhead {
 				from, to := next, min(last, (next+summaryInterval-1)/summaryInterval*summaryInterval)
 				done := make(chan result, 1)
+				waiting, giveTurn := context.WithCancel(ctx)
+				turns = append(turns, giveTurn)
+				if to == last { // it has no summary yet, so it takes the longest
+					giveTurn()
+				}
 				wg.Go(func() {
-					list, err := r.readGroup(ctx, from, to)
+					list, err := r.readGroup(ctx, from, to, waiting.Done())
 					done <- result{list, err}
 				})
 				queue, next = append(queue, done), to+1
+			}
+			for _, giveTurn := range turns[:min(largeReadAhead, len(turns))] {
+				giveTurn()
 			}
 			group := <-queue[0]
 			if group.err != nil {
@@ -95,9 +106,9 @@ type lookup struct {
 }
 
 // readGroup returns the directories of a range of objects. It reads the last object
-// first, because that may repeat the others.
-func (r Reader) readGroup(ctx context.Context, first, last int64) ([]lookup, error) {
-	summary, err := r.readHead(ctx, last)
+// first, because that may repeat the others. It makes large or further reads once turn is closed.
+func (r Reader) readGroup(ctx context.Context, first, last int64, turn <-chan struct{}) ([]lookup, error) {
+	summary, err := r.readHead(ctx, last, turn)
 	if err != nil && !IsDamage(err) {
 		return nil, err
 	}
@@ -113,8 +124,9 @@ func (r Reader) readGroup(ctx context.Context, first, last int64) ([]lookup, err
 		if list[i].Number != 0 {
 			continue
 		}
+		<-turn
 		g.Go(func() (err error) {
-			list[i], err = r.lookUp(ctx, first+int64(i))
+			list[i], err = r.lookUp(ctx, first+int64(i), turn)
 			return err
 		})
 	}
@@ -122,10 +134,10 @@ func (r Reader) readGroup(ctx context.Context, first, last int64) ([]lookup, err
 }
 
 // lookUp reads the directory of object n from that object, or else from the next one.
-func (r Reader) lookUp(ctx context.Context, n int64) (lookup, error) {
+func (r Reader) lookUp(ctx context.Context, n int64, turn <-chan struct{}) (lookup, error) {
 	var damage error
 	for _, source := range []int64{n, n + 1} {
-		list, err := r.readHead(ctx, source)
+		list, err := r.readHead(ctx, source, turn)
 		if err != nil && !IsDamage(err) {
 			return lookup{}, err
 		}
@@ -138,11 +150,14 @@ func (r Reader) lookUp(ctx context.Context, n int64) (lookup, error) {
 }
 
 // readHead returns the directories in object n, of which the last is its own.
-func (r Reader) readHead(ctx context.Context, n int64) ([]Directory, error) {
+func (r Reader) readHead(ctx context.Context, n int64, turn <-chan struct{}) ([]Directory, error) {
 	name := ObjectName(r.Incarnation, n)
 	var raw bytes.Buffer
 	err := r.readUpTo(ctx, name, &raw, firstReadBytes)
 	if size, _ := headSize(raw.Bytes()); err == nil && size > firstReadBytes { // decodeHead reports a bad header
+		if size > largeHeadBytes {
+			<-turn
+		}
 		err = r.readUpTo(ctx, name, &raw, size)
 	}
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -220,4 +222,46 @@ func FuzzKeys(f *testing.F) {
 			t.Errorf("key %q became %q", raw, LogKey(id))
 		}
 	})
+}
+
+func TestOnlySmallSummariesAreReadFarAhead(t *testing.T) {
+	const latency = 30 * time.Millisecond
+	for name, tt := range map[string]struct {
+		objects, batches int
+		rounds           time.Duration
+	}{
+		"the longest WAL by default": {2400, 1, 1},
+		"no last summary":            {2399, 1, 3},
+		"beyond the window":          {(readAhead + 1) * summaryInterval, 1, 2},
+		"large summaries":            {3 * largeReadAhead * summaryInterval, 150, 1 + 3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			bucket := objecttest.NewFaulty(objecttest.NewMemory())
+			batch := batchOf("x")
+			var e Encoder
+			for range tt.objects {
+				var b Buffer
+				for range tt.batches {
+					b.Add(orders, false, batch)
+				}
+				upload(t, bucket, &e, &b)
+			}
+			bucket.SetFault(fault.Fault{Delay: latency})
+			directories := Reader{bucket, "a"}.Directories(t.Context(), 1, int64(tt.objects))
+			for range directories {
+				break // ends the reads that wait for their turn
+			}
+			start, read := time.Now(), 0
+			for d, err := range directories {
+				must(t, err)
+				read++
+				if d.Number != int64(read) {
+					t.Fatalf("%s: got object %d, want %d", name, d.Number, read)
+				}
+			}
+			if took := time.Since(start); read != tt.objects || took != tt.rounds*latency {
+				t.Errorf("%s: got %d directories in %v, want %d in %v", name, read, took, tt.objects, tt.rounds*latency)
+			}
+		})
+	}
 }
