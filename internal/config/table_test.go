@@ -40,12 +40,13 @@ var samples = map[string]string{
 	"group.share.assignors":                 "simple",
 	"group.streams.assignors":               "sticky",
 
-	"cluster.cache.bytes":      "1GiB",
-	"cluster.fast.commit.rate": "1MiB",
-	"cluster.fast.commit.for":  "records,offsets",
-	"cluster.etcd.endpoints":   "http://localhost:1",
-	"cluster.s3.endpoint":      "http://localhost:2",
-	"cluster.s3.bucket":        "records",
+	"cluster.cache.bytes":       "1GiB",
+	"log.retention.total.bytes": "1GiB",
+	"cluster.fast.commit.rate":  "1MiB",
+	"cluster.fast.commit.for":   "records,offsets",
+	"cluster.etcd.endpoints":    "http://localhost:1",
+	"cluster.s3.endpoint":       "http://localhost:2",
+	"cluster.s3.bucket":         "records",
 }
 
 // prerequisites returns the flags without which the sample of a setting is invalid.
