@@ -56,7 +56,7 @@ func newTenantCreate(a *app) *cobra.Command {
 			"the topics, groups and transactional IDs that begin with \"NAME.\". With --namespace\n" +
 			"its applications use their own names, and the broker adds that prefix. After an\n" +
 			"interruption, the same command finishes the work.",
-		Example: "  kaasd tenant create shop --namespace --produce 20MiB --max-storage 200GiB\n" +
+		Example: "  kaasd tenant create shop --namespace --produce 20MiB --total-retention 100GiB --max-storage 200GiB\n" +
 			"  kaasd profile save shop --command-config shop.properties",
 		Args: atLeastOne("NAME"),
 		RunE: t.create,

@@ -101,13 +101,16 @@ func TestGuides(t *testing.T) {
 			`(?ms)(^click$.*){2}`, `ads\.events`, `web\.events`, `imported by tenant ads`,
 		}},
 		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
-		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*(512 ?MiB|536870912)`}},
+		{"tenants#Limit what a tenant holds", shared + shop, []string{
+			`shop +max_groups +\S+ +500`, `shop +total_retention +\S+ +100GiB`, `exempt from .*retention\.bytes=-1`,
+			`SIZE\nledger +1 +1 +0 B`, `retention\.ms .*86400000`,
+		}},
 		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
 			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,
 		}},
 		{"storage", defaults + "kaasd start\n", []string{
 			`created topic clicks`, `produced 3 records to accounts`, `cleanup.policy +compact +topic`,
-			`min.compaction.lag.ms +60000 .*topic`,
+			`min.compaction.lag.ms +60000 .*topic`, `counts toward the broker's log\.retention\.total\.bytes`,
 		}},
 		{"backup", defaults + "kaasd start\nkaasd topic create orders\necho a | kaasd topic produce orders\n", []string{
 			`backup complete`, `checked 1 topic, 1 partition, 1 record`, `: 0 problems`,

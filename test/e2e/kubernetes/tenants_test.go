@@ -58,7 +58,7 @@ config:
 	admin := newClient(t, brokers[0].addresses["client"], r.login("admin"))
 	want := map[string]string{
 		"ads.users": "ads,ads.*", "ads.admins": "ads", "ads.prefix": "ads.", "ads.namespace": "true",
-		"ads.produce": "5MiB", "ads.max_storage": "2GiB",
+		"ads.produce": "5MiB", "ads.total_retention": "1GiB", "ads.max_storage": "2GiB",
 		"shop.users": "system:serviceaccount:shop:*", "shop.prefix": "shop.", "shop.namespace": "true", "shop.produce": "20MiB",
 	}
 	admin.awaitTenants(t, want)
