@@ -50,6 +50,7 @@ func (s *session) watchPeer(ctx context.Context, b *registry.Broker) {
 		if outcome != peer.Answered {
 			continue
 		}
+		delay = redialDelay
 		for outcome == peer.Answered {
 			outcome = s.opts.Hold(ctx, b.ID, holdTime)
 		}

@@ -182,6 +182,18 @@ func TestFlappingLinkMakesOneSuspicionPerLease(t *testing.T) {
 	})
 }
 
+func TestCallIsReopenedAtOnceAfterManyTimeouts(t *testing.T) {
+	simulate(t, func(t *testing.T, c *testCluster) {
+		for range 10 {
+			time.Sleep(lease)
+			c.brokers[2].disconnect(peer.Silent, peer.Answered)
+		}
+		time.Sleep(instant)
+		c.brokers[2].crash()
+		c.expectAfter(instant, withoutSecond)
+	})
+}
+
 func TestSlowEtcdEvictsNoLiveBroker(t *testing.T) {
 	for _, delay := range []time.Duration{150 * time.Millisecond, 400 * time.Millisecond, time.Second, 2200 * time.Millisecond} {
 		simulate(t, func(t *testing.T, c *testCluster) {
