@@ -80,8 +80,11 @@ func (n singleNode) runDiskBudget(ctx context.Context) error {
 
 // setDiskBudget lets the tenants divide the space above log.disk.reserve.
 func (n singleNode) setDiskBudget() {
+	held := n.b.tenants.Total(tenant.Storage)
 	if free, reserve, err := n.b.store.FreeSpace(); err == nil {
-		n.b.tenants.SetFree(tenant.Storage, free-reserve)
+		// What was deleted during that call would count neither as held nor as free.
+		deleted := max(held-n.b.tenants.Total(tenant.Storage), 0)
+		n.b.tenants.SetFree(tenant.Storage, free-reserve+deleted)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 	"go.uber.org/zap"
@@ -123,5 +124,9 @@ func (s *Store) resumeDeletions() {
 		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") {
 			s.remover.add(path.Join(s.o.Dir, name))
 		}
+	}
+	// On a full disk, recovery may need the space before the worker runs.
+	for s.remover.waiting.Load() > 0 && s.disk.poll(time.Now()) < removalHeadroom {
+		s.remover.removeNext()
 	}
 }

@@ -136,6 +136,10 @@ func (l *Log) deleteSegments(list []*segment, n int) error {
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return err
 	}
+	// The bytes leave the tenant's account next. Until the remover has them, the fair limits would fall.
+	bytes := sizeOf(list[:n])
+	l.store.remover.waiting.Add(bytes)
+	defer l.store.remover.waiting.Add(-bytes)
 	l.mu.Lock()
 	l.setSegments(l.segments()[n:]) // syncMu keeps the first n segments in place
 	l.advanceStart(base)

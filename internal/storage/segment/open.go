@@ -50,6 +50,7 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 	s.metrics = newMetrics(reg)
 	s.registerBacklog(reg)
 	s.cleaner = compact.NewCleaner(s.cleanableLogs, s.log, reg)
+	s.resumeDeletions()
 	if s.clean {
 		err = s.reportMissingDirs()
 	} else {
@@ -60,7 +61,6 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 		return nil, err
 	}
 	s.openJournal()
-	s.resumeDeletions()
 	s.warnIfLowOnSpace()
 	return s, nil
 }

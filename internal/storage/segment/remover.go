@@ -34,7 +34,7 @@ const (
 // The directories are its only durable state, so a startup resumes what a shutdown has left.
 type remover struct {
 	store    *Store
-	waiting  atomic.Int64 // bytes that the queue and the running removal will free
+	waiting  atomic.Int64 // bytes that are about to be freed
 	warnings limit.LogLimiter
 
 	removing sync.Mutex // held during a removal; precedes mu

@@ -19,6 +19,8 @@ type largeFiles struct {
 	size   int64
 	linked bool // a backup has each of them too
 
+	onRename func(to string) // may be nil
+
 	mu      sync.Mutex
 	free    int64
 	removed int
@@ -47,6 +49,13 @@ func (f *largeFiles) Remove(name string) error {
 		}
 	}
 	return f.FS.Remove(name)
+}
+
+func (f *largeFiles) Rename(from, to string) error {
+	if f.onRename != nil {
+		f.onRename(to)
+	}
+	return f.FS.Rename(from, to)
 }
 
 func (f *largeFiles) Free(string) (int64, error) {
@@ -162,6 +171,31 @@ func TestRemovalsArePacedAndCountAsFree(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSegmentsCountAsFreeOnTheirWayToTheRemover(t *testing.T) {
+	withRemovals(t, func(f *removalFixture) {
+		l := f.logs[0]
+		before := l.Size()
+		f.fs.onRename = func(to string) {
+			if awaitsRemoval(to) {
+				f.wantFree(ampleSpace + before - sizeOf(l.segments()))
+			}
+		}
+		l.deleteSegmentsBelow(3)
+		f.wantRemoved(0, 1)
+	})
+}
+
+func TestStartOnAFullDiskRemovesFirst(t *testing.T) {
+	withRemovals(t, func(f *removalFixture) {
+		f.trim()
+		stop(f.t, f.Store)
+		f.fs.setFree(0)
+		f.Store = openStore(f.t, testOptions(f.fs, "/data"))
+		f.wantRemoved(0, 6)
+		f.remover.start()
+	})
 }
 
 func TestRemovalsTakeFiveMinutesAtMost(t *testing.T) {
