@@ -73,7 +73,6 @@ func TestClusterStatusShowsDifferences(t *testing.T) {
 	t.Parallel()
 	passwords := []string{"first", "first", "second"}
 	c := brokertest.StartCluster(t, 3, func(c *broker.Config) {
-		c.Cluster.Lease = 2 * time.Second
 		c.CredentialsFile = writeFile(t, `{"users":[{"username":"a","authType":"plain","plainPassword":"`+passwords[c.NodeID-1]+`"}]}`)
 		if c.NodeID == 2 {
 			c.Quota.PolicyFile = writeFile(t, "version: 1\n")

@@ -64,7 +64,7 @@ func TestGroupsWorkOnAFullDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := fillDisk(t, option)
-			joined := call[message.JoinGroupResponse](c.rawClient, 3, &message.JoinGroupRequest{GroupID: "classic", SessionTimeoutMs: 30_000,
+			joined := call[message.JoinGroupResponse](c.rawClient, 3, &message.JoinGroupRequest{GroupID: "classic", SessionTimeoutMs: longestSessionMs,
 				RebalanceTimeoutMs: 30_000, ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range"}}})
 			codes := map[string]kafka.Code{"JoinGroup": joined.ErrorCode, "OffsetCommit": c.commitWithMetadata("simple")}
 			codes["SyncGroup"] = call[message.SyncGroupResponse](c.rawClient, 3, &message.SyncGroupRequest{

@@ -81,19 +81,19 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 				t.Fatal(err)
 			}
 			all := &assignmentLog{owner: map[string]string{}}
-			start := func(k *killableDialer) *consumer {
+			start := func(k *killableDialer, session time.Duration) *consumer {
 				onAssigned := func(_ context.Context, c *kgo.Client, partitions map[string][]int32) {
 					id, generation := c.GroupMetadata()
 					all.add(id, generation, partitions)
 				}
 				return newConsumer(t, b.Plain, "g", kgo.Balancers(o), kgo.Dialer(k.dial), kgo.OnPartitionsAssigned(onAssigned),
-					kgo.SessionTimeout(2*time.Second), kgo.RequestRetries(1), kgo.RetryTimeout(time.Second))
+					kgo.SessionTimeout(session), kgo.RequestRetries(1), kgo.RetryTimeout(time.Second))
 			}
 			victim := new(killableDialer)
-			killed := start(victim)
-			others := []*consumer{start(new(killableDialer))}
+			killed := start(victim, 2*time.Second)
+			others := []*consumer{start(new(killableDialer), longestSessionMs*ms)}
 			awaitMembers(t, admin, 2)
-			others = append(others, start(new(killableDialer)))
+			others = append(others, start(new(killableDialer), longestSessionMs*ms))
 			awaitMembers(t, admin, 3)
 			producer := newClient(t, b.Plain, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0

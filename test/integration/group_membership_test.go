@@ -27,7 +27,7 @@ func (m *member) join() kafka.Code {
 }
 
 func (m *member) joinRequest() *message.JoinGroupRequest {
-	return &message.JoinGroupRequest{GroupID: "g", MemberID: m.id, GroupInstanceID: m.instance, SessionTimeoutMs: 30_000, RebalanceTimeoutMs: 30_000,
+	return &message.JoinGroupRequest{GroupID: "g", MemberID: m.id, GroupInstanceID: m.instance, SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: 30_000,
 		ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("\x00\x01\x00\x00\x00\x01\x00\x01t\xff\xff\xff\xff")}}}
 }
 

@@ -216,7 +216,7 @@ func TestGroupsSurviveRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := dial(t, b.Plain)
-		join := &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
+		join := &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
 			Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("m")}}}
 		member := call[message.JoinGroupResponse](p, 3, join)
 		call[message.SyncGroupResponse](p, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member.MemberID,
@@ -250,7 +250,7 @@ func TestShutdownCompletesPendingJoin(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t) // the first rebalance waits for more members
 	p := dial(t, b.Plain)
-	p.send(3, &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
+	p.send(3, &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
 		Protocols: []message.JoinGroupProtocol{{Name: "range"}}})
 	other := dial(t, b.Plain)
 	eventually(t, "the join waits", func() bool {
@@ -274,7 +274,7 @@ func TestGroupMemoryBudgets(t *testing.T) {
 	p := dial(t, b.Plain)
 	var got []kafka.Code
 	for i := range 3 {
-		got = append(got, call[message.JoinGroupResponse](p, 3, &message.JoinGroupRequest{GroupID: fmt.Sprint("g", i), SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000,
+		got = append(got, call[message.JoinGroupResponse](p, 3, &message.JoinGroupRequest{GroupID: fmt.Sprint("g", i), SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: 30000,
 			ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: make([]byte, budgets.GroupMembers*2/5)}}}).ErrorCode)
 	}
 	if want := []kafka.Code{kafka.NoError, kafka.NoError, kafka.GroupMaxSizeReached}; !slices.Equal(got, want) {
