@@ -6,7 +6,7 @@ shipped=(cmd internal deploy go.mod go.sum Dockerfile ':!*_test.go' ':!*/testdat
 
 shipped_hash() { git ls-files -s "${shipped[@]}" | git hash-object --stdin; }
 
-all_suites() { echo "race $(scripts/e2e.sh --list)"; }
+all_suites() { printf 'race ' && scripts/e2e.sh --list; }
 
 # start_steps makes the temporary directory $work. Each step and each end-to-end suite adds a
 # line to $TIMES_FILE: elapsed, user and system seconds, and its name.

@@ -22,12 +22,13 @@ slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$
 one_thread=$("$go" list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
   awk '/testing\/synctest/ && $1 != "kaasd/test/integration" { print $1 }')
 
+status=0
 # race PACKAGES FLAGS...
 race() {
   local test=("$go" test -race -short -toolexec 'env GOGC=400' -timeout 30m "${@:2}")
-  grep -Fx "$one_thread" <<<"$1" | xargs "${test[@]}" -cpu 1
+  grep -Fx "$one_thread" <<<"$1" | xargs "${test[@]}" -cpu 1 || status=1
   # In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
-  grep -Fxv "$one_thread" <<<"$1" | sort -r | xargs "${test[@]}"
+  grep -Fxv "$one_thread" <<<"$1" | sort -r | xargs "${test[@]}" || status=1
 }
 
 packages=$("$go" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | while read -r package; do
@@ -43,3 +44,4 @@ if [ "${SLOW:-}" = 1 ]; then
 else
   race "$quick"
 fi
+exit $status

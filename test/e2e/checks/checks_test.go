@@ -105,6 +105,7 @@ func TestReleaseNeedsEachSuiteOnTheCodeThatShips(t *testing.T) {
 	r.run("echo x >internal/a.go; git commit -qam product; SUITES=groups .ci/full", 0)
 	r.run(".ci/run", 1, "have not passed on this code: race clients ")
 	r.run("SUITES=typo .ci/full", 2, "typo is not a suite")
+	r.run("SUITES=race .ci/full; rm scripts/e2e.sh; .ci/check-passed", 127)
 }
 
 func TestFullRunRecordsOnlyCommittedCode(t *testing.T) {
