@@ -38,6 +38,13 @@ func TestReleasedTeamKeys(t *testing.T) {
 	tenantFixtures{name: "team-keys", since: "0.5.0", clusterVersion: 3, newKeys: keys}.check(t)
 }
 
+// TestReleasedTotalRetention opens data format 5 and version 5 of a cluster.
+func TestReleasedTotalRetention(t *testing.T) {
+	soak.NeverRaced(t)
+	const keys = "shop.total_retention=512MiB"
+	tenantFixtures{name: "total-retention", since: "0.9.0", clusterVersion: 5, newKeys: keys}.check(t)
+}
+
 func (x tenantFixtures) check(t *testing.T) {
 	if r, ok := released.Recording(); ok && r.Since(x.since) {
 		x.recordOnOneNode(newProgram(t, r))
