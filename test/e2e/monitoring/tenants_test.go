@@ -84,7 +84,8 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 	var configs []kadm.AlterConfig
 	for key, value := range map[string]string{
 		"shop.users": "shop", "shop.prefix": "shop.", "shop.produce": "512KiB", "shop.max_storage": "2GiB",
-		"logs.users": "logs", "logs.max_storage": "1MiB",
+		"shop.total_retention": "1GiB",
+		"logs.users":           "logs", "logs.max_storage": "1MiB",
 		"billing.users": "billing", "billing.produce": "1MiB", "billing.max_partitions": "10",
 		"web.users": "web", "web.prefix": "web.", "web.namespace": "true",
 	} {

@@ -42,6 +42,7 @@ export async function noisyApplication(page) {
   await page.click('#tenant-table a:has-text("shop")');
   await shows(page, "#tenant-summary code", /^kaasd quota set --user shop --client-id-prefix checkout- produce=\d+KiB /);
   await shows(page, "#tenant-summary code", /^kaasd tenant set shop --produce 1MiB /);
+  await shows(page, "#tenant-summary .holding", /^total retention [\d.]+ [KM]iB of 1(.0+)? GiB$/);
   await shows(page, "#tenant-tables h2", /^Applications \(2\)$/);
   await shows(page, "#tenant-names", /^Topics \(1\) .* shop.events .* Groups \(1\) .* shop.audit classic Empty shop.events: [1-9]/);
   assert.doesNotMatch(await page.innerText("#tenant"), /log-shipper|invoices/);
