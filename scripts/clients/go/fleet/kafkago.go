@@ -1,0 +1,37 @@
+package main
+
+import (
+	"context"
+
+	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/sasl/plain"
+)
+
+func newKafkaGoSender(o options) sender {
+	writer := &kafka.Writer{
+		Addr: kafka.TCP(o.server), Topic: o.topic, RequiredAcks: kafka.RequireAll,
+		Transport: &kafka.Transport{TLS: o.tls, SASL: plain.Mechanism{Username: o.user, Password: o.user}},
+	}
+	return func(values [][]byte) error {
+		var messages []kafka.Message
+		for _, value := range values {
+			messages = append(messages, kafka.Message{Value: value})
+		}
+		return writer.WriteMessages(context.Background(), messages...)
+	}
+}
+
+func consumeWithKafkaGo(o options) {
+	dialer := *kafka.DefaultDialer
+	dialer.TLS = o.tls
+	dialer.SASLMechanism = plain.Mechanism{Username: o.user, Password: o.user}
+	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{o.server}, Topic: o.topic, GroupID: o.user, Dialer: &dialer})
+	for {
+		m, err := reader.FetchMessage(context.Background())
+		if err == nil {
+			reportRead(m.Value)
+			err = reader.CommitMessages(context.Background(), m)
+		}
+		reportError(err)
+	}
+}

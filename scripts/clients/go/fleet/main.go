@@ -1,0 +1,92 @@
+// Command fleet runs many producers or consumers of one Go library. Its first argument is the
+// library. test/e2e/goodput/doc.go describes the other arguments and the output.
+package main
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+	"sync"
+)
+
+const (
+	calls          = 4
+	recordsPerCall = 50
+	recordBytes    = 10_000
+	numberBytes    = 8
+)
+
+// options apply to every client of the fleet.
+type options struct {
+	server, topic string
+	user          string      // also the password and the group
+	tls           *tls.Config // nil for plaintext
+}
+
+// sender writes records and waits for their acknowledgements.
+type sender func(values [][]byte) error
+
+var libraries = map[string]struct {
+	newSender func(options) sender
+	consume   func(options)
+}{
+	"franz-go": {newFranzSender, consumeWithFranz},
+	"sarama":   {newSaramaSender, consumeWithSarama},
+	"kafka-go": {newKafkaGoSender, consumeWithKafkaGo},
+}
+
+func main() {
+	if len(os.Args) != 8 || libraries[os.Args[1]].consume == nil {
+		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch SERVER TOPIC USER CLIENTS CA_FILE")
+	}
+	library, direction := libraries[os.Args[1]], os.Args[2]
+	o := options{server: os.Args[3], topic: os.Args[4], user: os.Args[5]}
+	if caFile := os.Args[7]; caFile != "" {
+		o.tls = &tls.Config{RootCAs: x509.NewCertPool()}
+		o.tls.RootCAs.AppendCertsFromPEM(must(os.ReadFile(caFile)))
+	}
+	fmt.Println("ready")
+	must(io.ReadAll(os.Stdin))
+	var clients sync.WaitGroup
+	for client := range must(strconv.Atoi(os.Args[6])) {
+		if direction == "produce" {
+			clients.Go(func() { produce(library.newSender(o), client) })
+		} else {
+			clients.Go(func() { library.consume(o) })
+		}
+	}
+	clients.Wait()
+	fmt.Println("done")
+}
+
+func produce(send sender, client int) {
+	for call := range calls {
+		values := make([][]byte, recordsPerCall)
+		for i := range values {
+			values[i] = make([]byte, recordBytes)
+			rand.Read(values[i])
+			copy(values[i], fmt.Sprintf("%0*d", numberBytes, (client*calls+call)*recordsPerCall+i))
+		}
+		reportError(send(values))
+	}
+}
+
+func reportRead(value []byte) { fmt.Printf("read %s\n", value[:numberBytes]) }
+
+func reportError(err error) {
+	if err != nil {
+		fmt.Printf("error %.300s\n", err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}

@@ -1,0 +1,22 @@
+// Package goodput tests that a limit slows clients down and costs them no record. Goodput is the rate
+// of distinct records that arrive. The tests need the build tag e2e.
+//
+// A fleet is one process with many clients of one library. The programs are in testdata and in
+// scripts/clients/go/fleet, and take these arguments:
+//
+//	produce|fetch SERVER TOPIC USER CLIENTS CA_FILE
+//
+// The clients log in with PLAIN. USER is also their password and their group. An empty CA_FILE turns
+// TLS off. Consumers start at the oldest record, and kafka-go asks for acknowledgements. All other
+// settings are the defaults.
+//
+// Each producer sends 50 records, waits for their acknowledgements, and does so four times. It repeats
+// nothing that its library gives up on. A record has 10,000 bytes: its number in 8 digits, and random bytes.
+//
+// A program prints these lines:
+//
+//	ready         its runtime is loaded; the clients begin when its input is closed
+//	read NUMBER   a consumer has got a record
+//	error TEXT    the library has returned an error to the application
+//	done          all producers have finished
+package goodput

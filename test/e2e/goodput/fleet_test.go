@@ -1,0 +1,188 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"bufio"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/test/harness"
+)
+
+const (
+	clients     = 48
+	records     = clients * 200
+	recordBytes = 10_000
+	numberBytes = 8
+	rate        = 1 << 20 // of each fleet's limit, in bytes per second
+
+	needed = records * recordBytes * time.Second / rate
+
+	backlogTopic = "backlog" // which every group reads
+)
+
+// fleet is the clients that share one limit.
+type fleet struct {
+	library   string
+	direction string // produce or fetch
+	limit     string // quota or tenant
+}
+
+// name is that of its user, tenant, group and, for producers, topic.
+func (f fleet) name() string { return f.library + "-" + f.direction + "-" + f.limit }
+
+func (f fleet) produces() bool { return f.direction == "produce" }
+
+func (f fleet) command(to target) *exec.Cmd {
+	topic := backlogTopic
+	if f.produces() {
+		topic = f.name()
+	}
+	args := []string{f.direction, to.login, topic, f.name(), strconv.Itoa(clients), to.caFile}
+	run := func(program string, first ...string) *exec.Cmd {
+		return harness.Command(program, append(first, args...)...)
+	}
+	switch f.library {
+	case "java":
+		return harness.Java(harness.KafkaClassPath(), "testdata/Fleet.java", args...)
+	case "librdkafka", "aiokafka":
+		return run(harness.Cache("venv", "bin", "python"), "testdata/fleet.py", f.library)
+	case "kafkajs":
+		cmd := run("node", "testdata/fleet.js")
+		cmd.Env = append(cmd.Env, "NODE_PATH="+harness.Cache("node", "node_modules"))
+		return cmd
+	}
+	return run(harness.Cache("clients", "go", "fleet"), f.library)
+}
+
+// outcome is what a fleet has stored or read.
+type outcome struct {
+	took     time.Duration
+	finished bool
+	distinct map[string]bool // by number
+	copies   int
+	errors   []string
+}
+
+func (o *outcome) add(number string) {
+	if o.distinct[number] {
+		o.copies++
+	}
+	o.distinct[number] = true
+}
+
+func (o *outcome) missing() (n int) {
+	for i := range records {
+		if !o.distinct[numberOf(i)] {
+			n++
+		}
+	}
+	return n
+}
+
+func numberOf(record int) string { return fmt.Sprintf("%0*d", numberBytes, record) }
+
+// run returns when the fleet has finished, or has taken twice the time that its limit needs.
+// It begins a delay after all fleets have loaded, so that their start does not count as its time.
+func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*outcome, error) {
+	loaded := sync.OnceFunc(loading.Done)
+	defer loaded()
+	cmd := f.command(to)
+	begin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	output, input, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer output.Close()
+	cmd.Stdout = input
+	p, err := harness.Start(cmd)
+	input.Close()
+	if err != nil {
+		return nil, err
+	}
+	defer p.Kill()
+	timeout := time.AfterFunc(harness.Timeout, p.Kill)
+	o := &outcome{distinct: map[string]bool{}}
+	start := time.Now()
+	for lines := bufio.NewScanner(output); !o.finished && lines.Scan(); {
+		switch event, detail, _ := strings.Cut(lines.Text(), " "); event {
+		case "ready":
+			loaded()
+			loading.Wait()
+			time.Sleep(delay)
+			begin.Close()
+			timeout.Reset(2 * needed)
+			start = time.Now()
+		case "read":
+			o.add(detail)
+			o.finished = len(o.distinct) == records
+		case "error":
+			o.errors = append(o.errors, detail)
+		case "done":
+			o.finished = true
+		}
+	}
+	o.took = time.Since(start)
+	inTime := timeout.Stop()
+	if inTime && !o.finished {
+		p.Kill()
+		return nil, fmt.Errorf("%s exited early:\n%s", f.name(), p.Tail())
+	}
+	return o, nil
+}
+
+func newClient(t *testing.T, to target, options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(to.plain), kgo.DisableClientMetrics())...)
+	harness.Must(t, err)
+	t.Cleanup(client.Close)
+	return client
+}
+
+// writeBacklog fills a partition for each consumer, with batches of ten records.
+func writeBacklog(t *testing.T, to target) {
+	harness.CreateTopic(t, []string{to.plain}, backlogTopic, clients, nil)
+	client := newClient(t, to, kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(11*recordBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	var all []*kgo.Record
+	for i := range records {
+		value := make([]byte, recordBytes)
+		rand.Read(value)
+		copy(value, numberOf(i))
+		all = append(all, &kgo.Record{Topic: backlogTopic, Partition: int32(i / 10 % clients), Value: value})
+	}
+	harness.Must(t, client.ProduceSync(t.Context(), all...).FirstErr())
+}
+
+// addStored reads a topic to its end.
+func (o *outcome) addStored(t *testing.T, from target, topic string) {
+	client := newClient(t, from, kgo.ConsumeTopics(topic))
+	ends, err := kadm.NewClient(client).ListEndOffsets(t.Context(), topic)
+	harness.Must(t, err)
+	harness.Must(t, ends.Error())
+	left := int64(0)
+	ends.Each(func(end kadm.ListedOffset) { left += end.Offset })
+	for left > 0 {
+		fetches := client.PollFetches(t.Context())
+		harness.Must(t, fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) {
+			if r.Offset < ends[topic][r.Partition].Offset {
+				o.add(string(r.Value[:numberBytes]))
+				left--
+			}
+		})
+	}
+}

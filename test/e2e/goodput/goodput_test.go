@@ -1,0 +1,112 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/test/e2e/numbered"
+	"kaasd/test/harness"
+	"kaasd/test/soak"
+)
+
+// startInterval separates the starts of fleets. On two cores, the TLS handshakes of all clients at once time out.
+const startInterval = 4 * time.Second
+
+// These libraries have the shortest timeouts, so their producers give up and reconnect all the time.
+func TestGoodputOfImpatientProducers(t *testing.T) {
+	var fleets []fleet
+	for _, library := range []string{"kafka-go", "franz-go"} {
+		fleets = append(fleets, fleet{library, "produce", "quota"}, fleet{library, "produce", "tenant"})
+	}
+	check(t, fleets, measure(t, runSingleNode(t, fleets), fleets))
+}
+
+// LIBRARIES="java sarama" selects libraries.
+func TestGoodputOfAllLibraries(t *testing.T) {
+	soak.Only(t)
+	libraries := numbered.Libraries
+	if selected := strings.Fields(os.Getenv("LIBRARIES")); len(selected) > 0 {
+		libraries = selected
+	}
+	for _, tt := range []struct {
+		name, limit string
+		start       func(*testing.T, []fleet) target
+	}{
+		{"quota", "quota", runSingleNode},
+		{"tenant", "tenant", runSingleNode},
+		{"cluster", "tenant", runClusterWithTLS},
+		{"kafka", "quota", runKafka},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var fleets []fleet
+			for _, library := range libraries {
+				fleets = append(fleets, fleet{library, "produce", tt.limit}, fleet{library, "fetch", tt.limit})
+			}
+			outcomes := measure(t, tt.start(t, fleets), fleets)
+			if tt.name != "kafka" { // its figures are for the benchmarks
+				check(t, fleets, outcomes)
+			}
+		})
+	}
+}
+
+// measure runs all fleets at once, and logs their outcomes.
+func measure(t *testing.T, to target, fleets []fleet) []*outcome {
+	if slices.ContainsFunc(fleets, func(f fleet) bool { return !f.produces() }) {
+		writeBacklog(t, to)
+	}
+	for _, f := range fleets {
+		if f.produces() {
+			harness.CreateTopic(t, []string{to.plain}, f.name(), 3, nil)
+		}
+	}
+	outcomes := make([]*outcome, len(fleets))
+	var loading sync.WaitGroup
+	loading.Add(len(fleets))
+	var running errgroup.Group
+	for i, f := range fleets {
+		running.Go(func() (err error) {
+			outcomes[i], err = f.run(to, &loading, time.Duration(i)*startInterval)
+			return err
+		})
+	}
+	if err := running.Wait(); err != nil {
+		defer t.Fatal(err) // after the figures of the other fleets
+	}
+	for i, f := range fleets {
+		o := outcomes[i]
+		if o == nil {
+			continue
+		}
+		if f.produces() {
+			o.addStored(t, to, f.name())
+		}
+		t.Logf("%-26s %4.0f s %5d missing %5d copies %4d errors %q",
+			f.name(), o.took.Seconds(), o.missing(), o.copies, len(o.errors), o.errors[:min(len(o.errors), 1)])
+	}
+	return outcomes
+}
+
+func check(t *testing.T, fleets []fleet, outcomes []*outcome) {
+	for i, f := range fleets {
+		o := outcomes[i]
+		if missing := o.missing(); missing > 0 {
+			t.Errorf("%s: %d of %d records are missing, want none", f.name(), missing, records)
+		}
+		if most := records * 3 / 100; f.produces() && o.copies > most {
+			t.Errorf("%s: %d copies are stored, want at most %d", f.name(), o.copies, most)
+		}
+		// The last quarter of the records can be acknowledged before it is paid for.
+		if least, most := needed/2, needed*5/4; o.took < least || o.took > most {
+			t.Errorf("%s: took %v, want %v to %v", f.name(), o.took, least, most)
+		}
+	}
+}

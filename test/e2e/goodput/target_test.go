@@ -1,0 +1,113 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"crypto/x509/pkix"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"kaasd/internal/auth/certificate/certificatetest"
+	"kaasd/test/harness"
+)
+
+// target is a running broker or cluster with a user and a limit for each fleet.
+type target struct {
+	plain  string // host:port without a login or a limit
+	login  string // host:port for the fleets
+	caFile string // empty without TLS
+}
+
+func writeFile(t *testing.T, name, text string) string {
+	path := filepath.Join(t.TempDir(), name)
+	harness.Must(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// limitFlags returns the flags that define the fleets' users and limits.
+func limitFlags(t *testing.T, fleets []fleet) []string {
+	var users, quotas, pools []string
+	for _, f := range fleets {
+		users = append(users, fmt.Sprintf(`{"username":%q,"authType":"plain","plainPassword":%[1]q}`, f.name()))
+		if f.limit == "quota" {
+			quotas = append(quotas, fmt.Sprintf("{user: %s, %s: %d}", f.name(), f.direction, rate))
+		} else {
+			pools = append(pools, fmt.Sprintf("{name: %s, users: [%[1]s], %s: %d}", f.name(), f.direction, rate))
+		}
+	}
+	policy := fmt.Sprintf("version: 1\nquotas: [%s]\npools: [%s]", strings.Join(quotas, ","), strings.Join(pools, ","))
+	return []string{
+		"--sasl-enabled-mechanisms=PLAIN",
+		"--credentials-file=" + writeFile(t, "credentials.json", `{"users":[`+strings.Join(users, ",")+"]}"),
+		"--quota-policy-file=" + writeFile(t, "policy.yaml", policy),
+	}
+}
+
+func tlsFlags(t *testing.T, ca *certificatetest.Authority) []string {
+	cert, key := ca.Issue(t, pkix.Name{CommonName: "broker"}, []string{"localhost"}).Write(t, t.TempDir())
+	return []string{"--tls-cert-file=" + cert, "--tls-key-file=" + key}
+}
+
+func addListener(b *harness.Broker, protocol, address string) {
+	b.Flags = append(b.Flags, fmt.Sprintf("--listeners=PLAINTEXT://%s,%s://%s", b.Address, protocol, address))
+}
+
+func runSingleNode(t *testing.T, fleets []fleet) target {
+	b := harness.NewBroker(harness.Binary(t), t.TempDir(), limitFlags(t, fleets)...)
+	to := target{plain: b.Address, login: harness.FreeAddress()}
+	addListener(b, "SASL_PLAINTEXT", to.login)
+	b.Run(t)
+	return to
+}
+
+// runClusterWithTLS runs three brokers that share each limit.
+func runClusterWithTLS(t *testing.T, fleets []fleet) target {
+	ca := certificatetest.NewAuthority(t, "fleets")
+	flags := append(limitFlags(t, fleets), "--quota-model=kafka", "--quota-scope=cluster")
+	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), flags...)
+	to := target{caFile: writeFile(t, "ca.pem", string(ca.Cert))}
+	for range 3 {
+		to.login = harness.FreeAddress()
+		n := c.AddNode(tlsFlags(t, ca)...)
+		to.plain = n.Address
+		addListener(n.Broker, "SASL_SSL", to.login)
+	}
+	harness.Must(t, c.Start())
+	return to
+}
+
+func runKafka(t *testing.T, fleets []fleet) target {
+	logins := "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	var quotas []kadm.AlterClientQuotaEntry
+	for _, f := range fleets {
+		user := f.name()
+		logins += fmt.Sprintf(" user_%s=%[1]q", user)
+		key := "consumer_byte_rate"
+		if f.produces() {
+			key = "producer_byte_rate"
+		}
+		quotas = append(quotas, kadm.AlterClientQuotaEntry{
+			Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
+			Ops:    []kadm.AlterClientQuotaOp{{Key: key, Value: rate}},
+		})
+	}
+	to := target{login: harness.FreeAddress()}
+	to.plain = harness.RunKafka(t, harness.ServerJVM,
+		"listeners=${listeners},SASL_PLAINTEXT://"+to.login,
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+		"sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+logins+";",
+		"group.initial.rebalance.delay.ms=3000", // the default of both brokers
+	).Address
+	results, err := kadm.NewClient(newClient(t, to)).AlterClientQuotas(t.Context(), quotas)
+	harness.Must(t, err)
+	for _, r := range results {
+		harness.Must(t, r.Err)
+	}
+	return to
+}
