@@ -45,6 +45,7 @@ pools: [{name: shop, users: ["shop*"], produce: 1000}, {name: secret, users: [se
 			t.Cleanup(c.Close)
 			return c
 		}
+		mutedAt := time.Now()
 		mutes := []*Mute{}
 		produce := func(c *Client, n int) { mutes = append(mutes, c.Mute(c.Charge(model.Produce, n, time.Now()))) }
 		produce(connect("shop.mail", "mailer"), 500)
@@ -85,6 +86,10 @@ pools: [{name: shop, users: ["shop*"], produce: 1000}, {name: secret, users: [se
 				{User: "shop.mail", Application: "mailer", Clients: 1, Connections: 1, ThrottledBy: by(stored.ScopeQuota, 10, "user")},
 				{User: "shop", Application: "sharer", Clients: 1, Connections: 1, ThrottledBy: by(stored.ScopeTopic, 1, "")},
 			},
+		}
+		want.Rates[0].LastThrottledAt = &mutedAt
+		for i := 1; i < len(want.Applications); i++ {
+			want.Applications[i].LastThrottledAt = &mutedAt
 		}
 		measured := cmp.Options{
 			cmpopts.IgnoreFields(stored.RateStatus{}, "Rate", "ThrottledShare"),
