@@ -59,7 +59,7 @@ func walkScript(t *testing.T, dir string, etcd *harness.Etcd, store *harness.Min
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "s3-credentials"), credentials, 0o600))
 
 	stopFirst := `kill "$first"; wait "$first"`
-	if soak.On { // the others must wait for its lease to end
+	if soak.On { // the others must take over from its WAL
 		stopFirst = `kill -KILL "$first"`
 	}
 	// What the text between the blocks asks for, by a word of the next block.

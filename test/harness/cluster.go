@@ -156,8 +156,13 @@ func (c *Cluster) Metrics(t testing.TB) map[string]float64 {
 	return sums
 }
 
-// Kill kills all brokers.
+// Kill kills all brokers. It pauses them first, so that none takes over from another.
 func (c *Cluster) Kill() {
+	for _, n := range c.Nodes {
+		if n.Running() {
+			n.Pause()
+		}
+	}
 	for _, n := range c.Nodes {
 		if n.Running() {
 			n.Kill()

@@ -19,30 +19,37 @@ import (
 type Link struct {
 	requests, responses gate
 	listeners           []net.Listener
+	targets             []string     // of the listeners
+	clients             sync.Map     // each open net.Conn
 	generation          atomic.Int64 // connections of an earlier one are forgotten
 }
 
 // Forward adds a proxy for a host:port and returns the proxy's. Like
 // httptest.NewServer, it panics if it cannot listen.
 func (l *Link) Forward(target string) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", FreeAddress())
 	if err != nil {
 		panic(err)
 	}
 	l.listeners = append(l.listeners, listener)
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go l.relay(client, target)
-		}
-	}()
+	l.targets = append(l.targets, target)
+	go l.serve(listener, target)
 	return listener.Addr().String()
 }
 
+func (l *Link) serve(listener net.Listener, target string) {
+	for {
+		client, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		go l.relay(client, target)
+	}
+}
+
 func (l *Link) relay(client net.Conn, target string) {
+	l.clients.Store(client, nil)
+	defer l.clients.Delete(client)
 	server, err := net.Dial("tcp", target)
 	if err != nil {
 		client.Close()
@@ -57,6 +64,27 @@ func (l *Link) relay(client net.Conn, target string) {
 // Forget silently drops the data of all open connections from now on, like a firewall that
 // has lost its state. New connections work.
 func (l *Link) Forget() { l.generation.Add(1) }
+
+// Reject closes the open connections and refuses new ones, as a firewall can.
+func (l *Link) Reject() {
+	l.Close()
+	for client := range l.clients.Range {
+		client.(net.Conn).Close()
+	}
+}
+
+// Accept ends Reject.
+func (l *Link) Accept() error {
+	for i, closed := range l.listeners {
+		listener, err := net.Listen("tcp", closed.Addr().String())
+		if err != nil {
+			return err
+		}
+		l.listeners[i] = listener
+		go l.serve(listener, l.targets[i])
+	}
+	return nil
+}
 
 // Cut holds back all traffic. As after a network partition, it arrives late on Restore.
 func (l *Link) Cut() {

@@ -47,7 +47,7 @@ func killBroker(s *scenario) {
 	s.must(victim.Start())
 }
 
-// restartBroker starts a broker while its previous registration still exists.
+// restartBroker starts a broker while the others are still evicting its predecessor.
 func restartBroker(s *scenario) {
 	victim, _ := s.pick()
 	victim.KillAndRestart(s.t)
@@ -55,6 +55,17 @@ func restartBroker(s *scenario) {
 
 func loseDisk(s *scenario) {
 	victim, others := s.pick()
+	victim.Kill()
+	s.must(os.RemoveAll(victim.DataDir))
+	s.awaitServing(others)
+	s.must(victim.Start())
+}
+
+// loseMachine closes no connection until the lease has ended.
+func loseMachine(s *scenario) {
+	victim, others := s.pick()
+	victim.Pause()
+	s.awaitLeaders(others)
 	victim.Kill()
 	s.must(os.RemoveAll(victim.DataDir))
 	s.awaitServing(others)

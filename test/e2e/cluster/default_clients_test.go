@@ -4,7 +4,10 @@ package cluster
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,10 +34,8 @@ func newDefaultCluster(t *testing.T) *scenario {
 // fails if a busy machine stretches a move beyond two seconds.
 func TestDefaultClientsThroughRollingRestarts(t *testing.T) {
 	s := newDefaultCluster(t)
-	options := numbered.Options{Servers: s.Addresses(), Partitions: numberedPartitions, Rate: 6}
-	fleet := numbered.StartFleet(t, numbered.Libraries, options, func(topic string) {
-		harness.CreateTopic(t, s.Addresses(), topic, numberedPartitions, nil)
-	})
+	fleet := s.startFleet()
+	verifyNewProducers := numbered.StartNewProducers(t, s.Addresses(), time.Second)
 
 	start := time.Now()
 	restarts := 1
@@ -56,11 +57,81 @@ func TestDefaultClientsThroughRollingRestarts(t *testing.T) {
 		s.must(added.Stop())
 		s.RemoveLast()
 	}
+	t.Run("new producers", verifyNewProducers)
+	s.verifyFleet(fleet, start)
+	s.wantEvictions(0, s.Nodes...)
+}
+
+// Outside the soak, each broker is killed once. The test runs alone, like that of restarts.
+func TestDefaultClientsThroughCrashes(t *testing.T) {
+	s := newDefaultCluster(t)
+	fleet := s.startFleet()
+	verifyNewProducers := numbered.StartNewProducers(t, s.Addresses(), time.Second)
+
+	start := time.Now()
+	kills := brokers
+	if soak.On {
+		kills *= 3
+	}
+	for i := range kills {
+		late := numbered.Options{
+			Library: "franz-go", Servers: s.Addresses(), Topic: fmt.Sprint("late-", i), Partitions: numberedPartitions, Rate: 6,
+		}
+		if i%2 == 1 {
+			late.Library = "librdkafka"
+			late.Settings = []string{"enable.idempotence=true"}
+		}
+		harness.CreateTopic(t, s.Addresses(), late.Topic, numberedPartitions, nil)
+		fleet = append(fleet, numbered.Start(t, late))
+
+		victim := s.Nodes[i%brokers]
+		victim.Kill()
+		s.awaitLeaders(s.except(victim))
+		fleet.AwaitProgress(t)
+		s.must(victim.Start())
+		time.Sleep(10 * time.Second) // a connection waits for moves for at most 2 s in this time
+	}
+	t.Run("new producers", verifyNewProducers)
+	s.verifyFleet(fleet, start)
+}
+
+// One slow upload keeps a rejection held, while Metadata names the new leaders of the other partitions.
+func TestNewProducersThroughSlowHandovers(t *testing.T) {
+	soak.Only(t)
+	s := &scenario{t: t, Cluster: harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t))}
+	s.Proxied = true
+	s.must(s.Grow(brokers))
+	verify := numbered.StartNewProducers(t, s.Addresses(), 250*time.Millisecond)
+	for _, n := range slices.Repeat(s.Nodes, 3) {
+		var slowed atomic.Bool
+		n.Store.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			time.Sleep(30 * time.Millisecond)
+			if isManifestUpload(r) && !slowed.Swap(true) {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			store.ServeHTTP(w, r)
+		})
+		s.must(n.Stop())
+		s.must(n.Start())
+		time.Sleep(time.Second)
+	}
+	verify(t)
+}
+
+func (s *scenario) startFleet() numbered.Fleet {
+	options := numbered.Options{Servers: s.Addresses(), Partitions: numberedPartitions, Rate: 6}
+	return numbered.StartFleet(s.t, numbered.Libraries, options, func(topic string) {
+		harness.CreateTopic(s.t, s.Addresses(), topic, numberedPartitions, nil)
+	})
+}
+
+func (s *scenario) verifyFleet(fleet numbered.Fleet, start time.Time) {
+	t := s.t
 	fleet.AwaitProgress(t)
 	fleet.StopProducing(t)
 
 	for _, c := range fleet {
-		t.Run(c.Library, func(t *testing.T) {
+		t.Run(c.Topic, func(t *testing.T) {
 			report := c.Verify(t, numbered.Stored(t, s.Addresses(), c.Topic))
 			t.Logf("%d records sent and %d read, %d out of attempts; the longest acknowledgement took %v",
 				report.Sent, len(report.Read), report.Exhausted, report.Longest(start))

@@ -117,12 +117,13 @@ func startDefaultConsumers(t *testing.T, libraries, flags []string) *defaultCons
 // the offsets are checked, so that no later commit hides one that has gone back.
 func (d *defaultConsumers) killCoordinator(group string, pause bool) {
 	victim := d.coordinatorOf(group)
-	victim.Kill()
+	victim.Pause() // a kill could move the group before the consumers stand still
 	if pause {
 		for _, c := range d.all {
 			c.Pause()
 		}
 	}
+	victim.Kill()
 	if !soak.On {
 		d.revokeLease(victim)
 	}

@@ -71,7 +71,7 @@ func (l *singleLog) appendOnlyToEtcd(value string) (leader *harness.Node) {
 	return p.node
 }
 
-// kill also ends the broker's session, which would last a minute.
+// kill also ends the broker's session, which would last a minute if no other broker evicts it.
 func (l *singleLog) kill(n *harness.Node) {
 	n.Kill()
 	l.revokeLease(n)
@@ -94,10 +94,10 @@ func TestFastCommitsSurviveABrokerAndThenEtcd(t *testing.T) {
 	t.Parallel()
 	l := newSingleLog(t, 3, 2)
 	first := l.appendOnlyToEtcd("outlives its broker")
-	first.Kill()
+	first.Pause() // a kill would start the takeover before the member is lost
 	refuseRequests(isArchiveUpload, l.Nodes...)
 	l.Etcd.Members[2].Kill() // the test calls the first
-	l.revokeLease(first)
+	l.kill(first)
 	l.leader()
 	l.wantAcknowledged()
 
@@ -266,9 +266,6 @@ func crashEtcd(s *scenario) {
 }
 
 func crashAll(s *scenario) {
-	for _, n := range s.Nodes {
-		n.Pause() // Kill waits for each exit
-	}
 	s.Kill()
 	s.wipeEtcd()
 }

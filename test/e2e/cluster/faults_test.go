@@ -26,6 +26,7 @@ var failoverFaults = []fault{
 	{name: "broker killed", inject: killBroker, soakOnly: true},
 	{name: "broker killed and restarted at once", inject: restartBroker, soakOnly: true},
 	{name: "disk lost", inject: loseDisk},
+	{name: "machine lost", inject: loseMachine, soakOnly: true},
 	{name: "broker paused", inject: pauseBroker},
 	{name: "broker paused for about a lease", inject: pauseBrokerBriefly, soakOnly: true},
 	{name: "broker cut off from etcd", inject: cutOffFromEtcd},

@@ -24,6 +24,7 @@ type fenceAudit struct {
 	live       map[string]bool
 	commits    int
 	copies     int // values under fast/
+	challenges int
 	violations []error
 }
 
@@ -60,6 +61,8 @@ func (a *fenceAudit) apply(key string, put bool) {
 		a.copies++
 	}
 	switch {
+	case put && strings.HasPrefix(key, "member/challenge/"):
+		a.challenges++
 	case kind == "incarnation":
 		a.live[incarnation] = put
 	case put && (kind == "head" || kind == "fast"):

@@ -49,6 +49,7 @@ func killBetweenMarkers(s *scenario) {
 		}
 		return err
 	})
+	slow.Pause() // it must not take over from the coordinator
 	coordinator.Kill()
 	slow.Kill()
 	producer.Close()

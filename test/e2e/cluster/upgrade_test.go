@@ -54,7 +54,7 @@ var (
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
 	formats := map[string]newFormat{
-		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {},
+		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {}, "0.8.0": {},
 	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
@@ -300,11 +300,11 @@ func (u *upgrade) listStores() (lines []string) {
 }
 
 // wantExit runs a command that must fail with one of the causes.
-func (u *upgrade) wantExit(cmd *exec.Cmd, code int, causes ...string) {
-	u.t.Helper()
+func (s *scenario) wantExit(cmd *exec.Cmd, code int, causes ...string) {
+	s.t.Helper()
 	out, err := cmd.CombinedOutput()
 	isNamed := func(cause string) bool { return strings.Contains(string(out), cause) }
 	if cmd.ProcessState.ExitCode() != code || !slices.ContainsFunc(causes, isNamed) {
-		u.t.Fatalf("%s: got %v and %q, want exit code %d and one of %q", cmd, err, out, code, causes)
+		s.t.Fatalf("%s: got %v and %q, want exit code %d and one of %q", cmd, err, out, code, causes)
 	}
 }

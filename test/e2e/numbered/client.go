@@ -55,6 +55,8 @@ func (o Options) command() *exec.Cmd {
 	switch o.Library {
 	case "java":
 		return harness.Java(harness.KafkaClassPath(), source("NumberedClient.java"), args...)
+	case newProducers:
+		return harness.Java(harness.KafkaClassPath(), source("NewProducers.java"), args...)
 	case "librdkafka":
 		return run(harness.Cache("venv", "bin", "python"), source("numbered_client.py"))
 	case "aiokafka":

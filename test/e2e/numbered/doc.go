@@ -16,4 +16,7 @@
 //	error TEXT             any other failure that reaches the application
 //	read PARTITION OFFSET VALUE
 //	sent COUNT             once all records have their result
+//
+// NewProducers.java consumes nothing, and its fifth argument is the time between two new producers
+// in milliseconds. Producer P writes P-0, P-1 and so on for one second.
 package numbered
