@@ -31,7 +31,13 @@ func BenchmarkOutage(b *testing.B) {
 			awaitLeaders(b, observer.Address, 3)
 		}
 		f := figures{"kill-s": longestOutage(b, c, victim.Kill)}
-		f["kill/lease"] = f["kill-s"] / defaultLease.Seconds()
+		rejoin()
+		f["lost-s"] = longestOutage(b, c, func() {
+			victim.Pause()
+			awaitLeaders(b, observer.Address, 2)
+			victim.Kill() // so that no client's timeout is measured
+		})
+		f["lost/lease"] = f["lost-s"] / defaultLease.Seconds()
 		f["join-s"] = longestOutage(b, c, rejoin)
 		f["stop-s"] = longestOutage(b, c, func() { harness.Must(b, victim.Stop()) })
 		rejoin()

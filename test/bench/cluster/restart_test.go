@@ -19,6 +19,17 @@ import (
 // restartPause lets the clients settle between two brokers.
 const restartPause = 3 * time.Second
 
+// disruption ends some brokers in turn. Each starts again if it has exited.
+type disruption struct {
+	name    string
+	brokers int
+	end     func(*harness.Process) error
+}
+
+func cleanStops(brokers int) disruption {
+	return disruption{brokers: brokers, end: (*harness.Process).Stop}
+}
+
 // BenchmarkRollingRestart reports each library's longest acknowledgement in one rolling restart of
 // three brokers, and its failed writes. A client has its default settings, six partitions and six
 // records a second.
@@ -27,10 +38,10 @@ func BenchmarkRollingRestart(b *testing.B) {
 	reportMedians(b, func() figures {
 		f := figures{}
 		options := numbered.Options{Partitions: 6, Rate: 6}
-		restartKaasd(b, stores.newCluster(b), 3, numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
+		restartKaasd(b, stores.newCluster(b), cleanStops(3), numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
 			f.addRestart(c.Library, c.Report(b), start)
 		})
-		restartKafka(b, options, f)
+		restartKafka(b, cleanStops(3), options, f)
 		return f
 	})
 }
@@ -47,7 +58,7 @@ func BenchmarkRollingRestartOfManyPartitions(b *testing.B) {
 			c := stores.newCluster(b, "--shutdown-timeout=5m") // a small machine needs more than 15 s for the handover
 			c.Binary = binary
 			options := numbered.Options{Partitions: 3000, Rate: 200}
-			restartKaasd(b, c, 1, []string{"java", "librdkafka"}, options, func(c *numbered.Client, start time.Time) {
+			restartKaasd(b, c, cleanStops(1), []string{"java", "librdkafka"}, options, func(c *numbered.Client, start time.Time) {
 				report := c.Report(b)
 				f.addRestart(name+"-"+c.Library, report, start)
 				latencies := report.Latencies(start.Before)
@@ -65,15 +76,15 @@ func (f figures) addRestart(name string, report numbered.Report, start time.Time
 }
 
 func restartKaasd(
-	b *testing.B, c *harness.Cluster, restarts int, libraries []string, o numbered.Options, report func(*numbered.Client, time.Time),
+	b *testing.B, c *harness.Cluster, d disruption, libraries []string, o numbered.Options, report func(*numbered.Client, time.Time),
 ) {
 	defer c.Close()
 	harness.Must(b, c.Grow(3))
 	o.Servers = c.Addresses()
 	fleet := numbered.StartFleet(b, libraries, o, func(topic string) { harness.CreateTopic(b, o.Servers, topic, int32(o.Partitions), nil) })
-	start := restartInTurn(b, fleet, restarts, func(i int) {
-		harness.Must(b, c.Nodes[i].Stop())
-		harness.Must(b, c.Nodes[i].Start())
+	start := restartInTurn(b, fleet, d.brokers, func(i int) {
+		harness.Must(b, d.end(c.Nodes[i].Process))
+		harness.Must(b, c.Start())
 	})
 	for _, client := range fleet {
 		report(client, start)
@@ -97,7 +108,7 @@ func restartInTurn(b *testing.B, fleet numbered.Fleet, restarts int, restart fun
 
 // restartKafka keeps the controller and the groups on a fourth node, which has no other partitions
 // and stays up. Each broker is back in all ISRs before the next one stops.
-func restartKafka(b *testing.B, o numbered.Options, f figures) {
+func restartKafka(b *testing.B, d disruption, o numbered.Options, f figures) {
 	controller := harness.RunKafka(b, harness.ServerJVM)
 	defer controller.Kill()
 	client, err := kgo.NewClient(kgo.SeedBrokers(controller.Address))
@@ -115,8 +126,11 @@ func restartKafka(b *testing.B, o numbered.Options, f figures) {
 	fleet := numbered.StartFleet(b, numbered.Libraries, o, func(topic string) {
 		harness.Eventually(b, func() error { return createOnKafkaBrokers(b, client, topic, o.Partitions) })
 	})
-	start := restartInTurn(b, fleet, 3, func(i int) {
-		_ = brokers[i].Stop() // the JVM exits with 143
+	start := restartInTurn(b, fleet, d.brokers, func(i int) {
+		_ = d.end(brokers[i].Process) // the JVM exits with 143
+		if !brokers[i].Exited() {
+			return
+		}
 		harness.Must(b, brokers[i].Start())
 		harness.Eventually(b, func() error { return wantFullISRs(b, client) })
 	})

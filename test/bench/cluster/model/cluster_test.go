@@ -95,7 +95,7 @@ func (c *cluster) startBroker(id int) *node {
 	return n
 }
 
-// reachBucket cuts a doomed broker off from everything. Its lease runs out in its own time.
+// reachBucket cuts a doomed broker off from everything. Its connections close, as in a crash.
 func (n *node) reachBucket(name string) error {
 	if n.doomed.Load() && strings.HasSuffix(name, ".segment") {
 		n.etcd.CutOff()

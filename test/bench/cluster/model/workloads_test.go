@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/remote/wal"
 )
 
 var (
@@ -47,8 +50,8 @@ var workloads = []struct {
 	{"bulk-auto", bulk, auto, figures{p50: 160, p99: 350, dollars: 480}},
 	{"trickle", trickle, nil, nil},
 	{"trickle-auto", trickle, auto, figures{dollars: 800}},
-	{"kill", kill, nil, figures{seconds: 9}},
-	{"kill-auto", kill, auto, figures{seconds: 9}},
+	{"kill", kill, nil, figures{seconds: 1.5}},
+	{"kill-auto", kill, auto, figures{seconds: 1.5}},
 	{"idle-groups", idleGroups, nil, figures{dollars: 25}},
 	{"batches-1", smallBatches(1), nil, figures{rate: 1.7}},
 	{"batches-1-auto", smallBatches(1), auto, nil},
@@ -170,25 +173,42 @@ func trickle(c *cluster) result {
 	return c.startTrickle().measureCheckpoints(tricklePartitions, 17)
 }
 
-// kill ends a broker during the trickle, while it uploads its first segment. Its WAL
-// is then at its longest. The result is the time until every partition has acknowledged a
+// kill ends a broker during the trickle, while it uploads a segment and its WAL
+// is at its longest. The result is the time until every partition has acknowledged a
 // record that was sent after the kill.
 func kill(c *cluster) result {
 	c.startTrickle()
 	probe := c.client()
 	c.writeToAll(probe, "trickle", tricklePartitions)
 	victim := c.nodes[*seed%brokerCount]
+	incarnation := victim.Member().State().Broker(victim.Member().Self()).Incarnation
+	for deadline := time.Now().Add(10 * time.Minute); c.walLength(incarnation) < 2400 && time.Now().Before(deadline); {
+		time.Sleep(25 * time.Millisecond)
+	}
 	victim.doomed.Store(true)
 	select {
 	case <-victim.host.alive.Done():
 	case <-time.After(time.Hour):
 		c.Fatal("no checkpoint began")
 	}
+	c.Logf("the WAL has %d objects", c.walLength(incarnation))
 	start := time.Now()
 	c.writeToAll(probe, "trickle", tricklePartitions)
 	outage := time.Since(start)
 	_ = victim.TryStop() // it cannot reach the stores
 	return result{figures: figures{seconds: outage.Seconds()}}
+}
+
+// walLength returns the number of objects that a successor would replay.
+func (c *cluster) walLength(incarnation string) int64 {
+	read := func(prefix string) int64 {
+		entry, err := kv.Read(c.Context(), c.etcd, prefix+incarnation)
+		c.must(err)
+		number, err := wal.DecodeNumber(entry.Value)
+		c.must(err)
+		return number
+	}
+	return read(wal.HeadPrefix) - read(wal.FloorPrefix) + 1
 }
 
 // idleGroups has 50 groups of one member, which commits the same offset every 5 s.
