@@ -116,14 +116,14 @@ func TestNoShareOutlivesItsRound(t *testing.T) {
 	runSite(t, 1, 20, func(s *site) {
 		s.create("t", "", 30, 2)
 		apply := s.plan(0)
-		s.write("t", 1, 5)
+		s.write("t", 1, 15) // it was measured below its share
 		apply()
-		s.want("t", 18, 7)
+		s.want("t", 18, 17)
 
 		s.write("t", 0, 10)
 		log, _ := s.store.Lookup(topicPartition(s.topic("t"), 0), s.topic("t").ID)
 		log.Reclaim(s.t.Context())
-		s.want("t", 28, 7)
+		s.want("t", 28, 17)
 	})
 }
 
@@ -147,6 +147,10 @@ func TestClusterCountsLessWhenInDoubt(t *testing.T) {
 			s.wait(2 * time.Second)
 		}, 40},
 		"moved here": {func(s *site) { s.move("a.far", 0, 0) }, 30},
+		"grown since it moved here": {func(s *site) {
+			s.move("a.far", 0, 0)
+			s.write("a.far", 0, 5)
+		}, 25},
 		"reported twice": {func(s *site) {
 			s.silence(1, true)
 			s.move("a.far", 0, 2)
@@ -169,7 +173,9 @@ func TestClusterCountsLessWhenInDoubt(t *testing.T) {
 				s.rounds(2)
 				tt.doubt(s)
 				s.write("a.near", 0, 50)
-				s.plan(0)()
+				for range 50 { // each round takes the reports in another order
+					s.plan(0)()
+				}
 				s.want("a.near", tt.want)
 			})
 		})
