@@ -103,9 +103,12 @@ func (m *Manager) planCuts() (cuts []cut) {
 }
 
 // applyCuts ends a round. What it cannot begin within roundInterval is left to the next one, which has
-// newer sizes. The order is random, so that this never hits the same logs.
+// newer sizes. It starts at a random log, so that this never hits the same logs.
 func (m *Manager) applyCuts(ctx context.Context, cuts []cut) {
-	rand.Shuffle(len(cuts), func(i, j int) { cuts[i], cuts[j] = cuts[j], cuts[i] })
+	if len(cuts) == 0 {
+		return
+	}
+	first := rand.IntN(len(cuts))
 	ctx, cancel := context.WithTimeout(ctx, tenant.MaxSizesAge)
 	defer cancel()
 	beginning, stop := context.WithTimeout(ctx, roundInterval)
@@ -123,7 +126,7 @@ func (m *Manager) applyCuts(ctx context.Context, cuts []cut) {
 				if i >= len(cuts) {
 					return
 				}
-				m.applyCut(ctx, &cuts[i])
+				m.applyCut(ctx, &cuts[(first+i)%len(cuts)])
 			}
 		})
 	}
@@ -131,7 +134,7 @@ func (m *Manager) applyCuts(ctx context.Context, cuts []cut) {
 }
 
 func (m *Manager) applyCut(ctx context.Context, c *cut) {
-	deleted := c.log.Shrink(ctx, c.share, func() bool { return c.total.holdsIn(m.meta.Image()) })
+	deleted := c.log.Shrink(ctx, c.share, c.total.holds)
 	if deleted == 0 {
 		return
 	}

@@ -260,7 +260,7 @@ func (slowShrinker) Shrink(context.Context, int64, func() bool) int64 {
 func TestSlowRoundGivesWayToNewSizes(t *testing.T) {
 	runSite(t, 1, 0, func(s *site) {
 		start := time.Now()
-		s.brokers[0].manager.applyCuts(s.t.Context(), slices.Repeat([]cut{{log: slowShrinker{}}}, 1000))
+		s.brokers[0].manager.applyCuts(s.t.Context(), slices.Repeat([]cut{{total: &measuredTotal{}, log: slowShrinker{}}}, 1000))
 		if got := time.Since(start); got > 2*roundInterval {
 			s.t.Errorf("the round took %v, want about %v", got, roundInterval)
 		}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 type measuredTotal struct {
 	stored.TopicTotal
 	topics  []measuredTopic                // those that it covers, sorted by name
+	holds   func() bool                    // holdsIn for the current metadata
 	validIn atomic.Pointer[metadata.Image] // spares holdsIn its work while the metadata is unchanged
 }
 
@@ -49,6 +51,7 @@ func (m *Manager) measureTotals() (totals []*measuredTotal) {
 		if total, topics := image.TotalRetention(tenant); total.Bytes > 0 {
 			measured := &measuredTotal{TopicTotal: total, topics: m.measureTopics(topics)}
 			measured.validIn.Store(image)
+			measured.holds = func() bool { return measured.holdsIn(m.meta.Image()) }
 			totals = append(totals, measured)
 		}
 	}
@@ -82,6 +85,7 @@ func (m *Manager) measureTopics(topics []*metadata.Topic) []measuredTopic {
 
 func ownSizes(totals []*measuredTotal) (sizes []tenant.TopicSizes) {
 	for _, total := range totals {
+		sizes = slices.Grow(sizes, len(total.topics))
 		for _, t := range total.topics {
 			var partitions []tenant.PartitionSize
 			for index, l := range t.logs {
@@ -90,7 +94,7 @@ func ownSizes(totals []*measuredTotal) (sizes []tenant.TopicSizes) {
 				}
 			}
 			if len(partitions) > 0 {
-				sizes = append(sizes, tenant.TopicSizes{ID: t.ID, Partitions: partitions})
+				sizes = append(sizes, tenant.TopicSizes{ID: t.ID[:], Partitions: partitions})
 			}
 		}
 	}
@@ -99,7 +103,11 @@ func ownSizes(totals []*measuredTotal) (sizes []tenant.TopicSizes) {
 
 // addReported gives each covered partition on another broker the smallest size that is reported for it.
 func addReported(totals []*measuredTotal, reports [][]tenant.TopicSizes) {
-	covered := map[kafka.TopicID][]measuredLog{}
+	topics := 0
+	for _, total := range totals {
+		topics += len(total.topics)
+	}
+	covered := make(map[kafka.TopicID][]measuredLog, topics)
 	for _, total := range totals {
 		for _, t := range total.topics {
 			covered[t.ID] = t.logs
@@ -107,7 +115,9 @@ func addReported(totals []*measuredTotal, reports [][]tenant.TopicSizes) {
 	}
 	for _, report := range reports {
 		for _, t := range report {
-			logs := covered[t.ID]
+			var id kafka.TopicID
+			copy(id[:], t.ID)
+			logs := covered[id]
 			for _, p := range t.Partitions {
 				if int(p.Index) >= len(logs) || logs[p.Index].log != nil {
 					continue
@@ -136,10 +146,13 @@ func (total *measuredTotal) used() (bytes int64) {
 
 // appendCuts divides the total, and appends this broker's logs that are above their shares.
 func (total *measuredTotal) appendCuts(cuts []cut) []cut {
+	logs := 0
 	claims := make([]fairshare.Claim, len(total.topics))
 	for i := range total.topics {
 		claims[i] = fairshare.Claim{Weight: 1, Demand: float64(total.topics[i].size())}
+		logs += len(total.topics[i].logs)
 	}
+	cuts = slices.Grow(cuts, logs)
 	var ofLogs []fairshare.Claim
 	for i, ofTopic := range fairshare.Allocate(float64(total.Bytes), claims) {
 		if claims[i].Demand <= ofTopic.Ceiling {

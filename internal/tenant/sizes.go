@@ -1,10 +1,6 @@
 package tenant
 
-import (
-	"time"
-
-	"kaasd/internal/kafka"
-)
+import "time"
 
 // MaxSizesAge is how long a measured size counts toward a total retention. An older one may include
 // records that are gone, for which other partitions would then lose theirs.
@@ -12,7 +8,7 @@ const MaxSizesAge = 10 * time.Second
 
 // TopicSizes lists the partitions of a topic that have records on one broker.
 type TopicSizes struct {
-	ID         kafka.TopicID
+	ID         []byte // of a kafka.TopicID; gob would encode an array byte by byte
 	Partitions []PartitionSize
 }
 
