@@ -36,19 +36,25 @@ func TestGoodputOfAllLibraries(t *testing.T) {
 	if selected := strings.Fields(os.Getenv("LIBRARIES")); len(selected) > 0 {
 		libraries = selected
 	}
+	both := []string{"produce", "fetch"}
 	for _, tt := range []struct {
 		name, limit string
 		start       func(*testing.T, []fleet) target
+		directions  []string
 	}{
-		{"quota", "quota", runSingleNode},
-		{"tenant", "tenant", runSingleNode},
-		{"cluster", "tenant", runClusterWithTLS},
-		{"kafka", "quota", runKafka},
+		{"quota", "quota", runSingleNode, both},
+		{"tenant", "tenant", runSingleNode, both},
+		// Together, these two saturate two cores.
+		{"cluster-produce", "tenant", runClusterWithTLS, []string{"produce"}},
+		{"cluster-fetch", "tenant", runClusterWithTLS, []string{"fetch"}},
+		{"kafka", "quota", runKafka, both},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var fleets []fleet
 			for _, library := range libraries {
-				fleets = append(fleets, fleet{library, "produce", tt.limit}, fleet{library, "fetch", tt.limit})
+				for _, direction := range tt.directions {
+					fleets = append(fleets, fleet{library, direction, tt.limit})
+				}
 			}
 			outcomes := measure(t, tt.start(t, fleets), fleets)
 			if tt.name != "kafka" { // its figures are for the benchmarks
