@@ -173,7 +173,10 @@ func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old
 		s.checkTenants(old, tenants)
 		s.stop()
 		resumeWith(current)
-		return
+		s.run(current, "tenant create logs --admins= --total-retention=1GiB")
+		refusal = `meta.properties: unsupported version "5"`
+		tenants = s.run(current, "tenant export")
+		s.stop()
 	}
 	expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
 		p, err := harness.StartBroker(s.command(old, "start"))

@@ -47,6 +47,13 @@ var (
 		advice:  "a broker runs an earlier release of kaasd, which does not know the tenant key",
 		refusal: "version 3, but this release reads version 2 (upgrade kaasd)",
 	}
+	totalRetention = newFormat{
+		flags:   []string{"--total-retention=1GiB"},
+		configs: map[string]string{"users": "shop", "prefix": "shop.", "total_retention": "1GiB"},
+		lack:    "cannot read the tenant key total_retention",
+		advice:  teamKeys.advice,
+		refusal: "version 5, but this release reads version 4 (upgrade kaasd)",
+	}
 )
 
 // TestUpgradeAndRollBack runs an earlier release beside this one, and goes back to it until
@@ -54,7 +61,8 @@ var (
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
 	formats := map[string]newFormat{
-		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {}, "0.8.0": {},
+		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {},
+		"0.8.0": totalRetention,
 	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
