@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"time"
+	"weak"
 
 	"kaasd/internal/quota"
 	"kaasd/internal/tenant"
@@ -10,13 +11,14 @@ import (
 // lastWait is what most recently delayed a connection's requests.
 type lastWait struct {
 	cause tenant.WaitCause
-	mute  *quota.Mute // nil if that was the store
+	// An idle session must not retain a mute. Its queue does, for as long as it has a turn to pass.
+	mute weak.Pointer[quota.Mute]
 }
 
 // Abandoned counts a Produce request that is discarded because its client left during a wait.
 // The next connection that the same limit holds gets its turn.
 func (s *session) Abandoned() {
-	if m := s.lastWait.mute; m != nil {
+	if m := s.lastWait.mute.Value(); m != nil {
 		m.PassTurn()
 	}
 	h := s.holding.Load()

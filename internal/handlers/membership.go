@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 	"time"
+	"weak"
 
 	"kaasd/internal/group"
 	"kaasd/internal/quota"
@@ -38,7 +39,7 @@ func (s *session) trackMember(group, member string) {
 // paused while it lasts. The broker does not read their heartbeats during that time.
 // The mute becomes the connection's last wait.
 func (s *session) pauseMembers(m *quota.Mute) server.Mute {
-	s.lastWait = lastWait{cause: m.WaitCause(), mute: m}
+	s.lastWait = lastWait{cause: m.WaitCause(), mute: weak.Make(m)}
 	if len(s.members)+len(s.shareSessions) == 0 {
 		return m
 	}
