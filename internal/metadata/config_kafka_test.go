@@ -82,7 +82,9 @@ func TestKafkaDefaultsAreAcceptedAndChangeNothing(t *testing.T) {
 	commit(t, s, TopicCreated{Name: "a", ID: kafka.TopicID{1}, Partitions: 1},
 		TopicCreated{Name: "b", ID: kafka.TopicID{2}, Partitions: 1, Configs: defaults})
 	topics := s.Image().Topics()
-	if diff := cmp.Diff(topics[0].Settings, topics[1].Settings); diff != "" {
+	want := topics[0].Settings
+	want.ExemptBy = "retention.bytes" // any value of its own exempts a topic from a total retention
+	if diff := cmp.Diff(want, topics[1].Settings); diff != "" {
 		t.Errorf("explicit defaults change the settings: %s", diff)
 	}
 	described := map[string]string{}
