@@ -65,6 +65,7 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 		Bucket: o.Bucket, FS: o.FS, Dir: path.Join(o.Dir, cacheDir, "segments"),
 		CacheBytes: o.CacheBytes - o.spoolBytes(), MemoryBytes: o.Budgets.IndexCache,
 		RetentionInterval: o.RetentionInterval, GarbageDelay: o.GCDelay, NoTurns: o.NoTurns,
+		DiscardCycle: min(o.BaseCheckpointInterval(), time.Minute),
 	}, log, reg)
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())

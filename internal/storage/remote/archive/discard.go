@@ -24,8 +24,6 @@ const (
 
 	// maxDeletionGap makes a short queue go at 50 objects per second.
 	maxDeletionGap = 20 * time.Millisecond
-	// discardCycle is about how often the WAL's floor advances, and discards many objects together.
-	discardCycle = time.Minute
 )
 
 // discardQueue holds the objects that await deletion, oldest first.
@@ -127,6 +125,6 @@ func (s *Store) deleteDue(ctx context.Context) error {
 // disks that uploads need. The queue holds what one delay has discarded, so emptying it in half of
 // that time is twice the average rate.
 func (s *Store) deletionGap(queued int) time.Duration {
-	period := max(time.Duration(s.delay.Load()), discardCycle)
+	period := max(time.Duration(s.delay.Load()), s.o.DiscardCycle)
 	return min(period/time.Duration(2*queued), maxDeletionGap)
 }

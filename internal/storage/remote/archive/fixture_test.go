@@ -25,7 +25,10 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-const garbageDelay = 10 * time.Minute
+const (
+	garbageDelay = 10 * time.Minute
+	discardCycle = time.Minute
+)
 
 // fixture plays the owner of one log.
 type fixture struct {
@@ -55,7 +58,7 @@ func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{
 			t: t, objects: objecttest.NewMemory(), stop: func() {},
-			options: Options{Dir: "/cache", CacheBytes: 1 << 30, MemoryBytes: 1 << 20, RetentionInterval: time.Minute, GarbageDelay: garbageDelay},
+			options: Options{Dir: "/cache", CacheBytes: 1 << 30, MemoryBytes: 1 << 20, RetentionInterval: time.Minute, GarbageDelay: garbageDelay, DiscardCycle: discardCycle},
 			config:  storage.Config{SegmentBytes: 1 << 30, RetentionAge: -1, RetentionBytes: -1},
 		}
 		f.producers, _ = RestoreProducers(nil)

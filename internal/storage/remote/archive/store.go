@@ -37,6 +37,7 @@ type Options struct {
 	MemoryBytes       int64         // limit.Budgets.IndexCache
 	RetentionInterval time.Duration // log.retention.check.interval.ms
 	GarbageDelay      time.Duration // cluster.gc.delay
+	DiscardCycle      time.Duration // between bursts of discarded objects, as when the WAL's floor advances
 	NoTurns           bool          // tenants.turns excludes the disk: downloads start in order of arrival
 }
 
