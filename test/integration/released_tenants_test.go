@@ -105,7 +105,7 @@ func TestReleasedTenantInterfaces(t *testing.T) {
 			}
 			in.AddMetrics(in.AddRoute(n.http, "GET", "/metrics"))
 			b.runAll(tenantUsageCommands)
-		}, "json kaasd quota unset ", "json kaasd tenant delete ")
+		}, "json kaasd quota unset ", "json kaasd tenant set ", "json kaasd tenant delete ")
 		b.runAll(lastTenantCommands)
 		noErrors(t, n.Stop())
 		in.AddLog(n.Output())

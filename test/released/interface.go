@@ -98,8 +98,13 @@ func (in *Interface) Repeat(round func(), later ...string) {
 		round()
 		done := n == recordedRounds
 		if in.Release == Current {
-			expired := n >= recordedRounds && time.Now().After(deadline)
-			done = expired || !slices.ContainsFunc(in.missing(), awaited)
+			missing := in.missing()
+			i := slices.IndexFunc(missing, awaited)
+			done = i < 0
+			if !done && n >= recordedRounds && time.Now().After(deadline) {
+				in.t.Errorf("no round has found this in %v: %s", patience, missing[i])
+				return
+			}
 		}
 		if done {
 			return
