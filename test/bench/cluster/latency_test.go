@@ -5,6 +5,7 @@ package cluster
 import (
 	"crypto/rand"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,17 +35,39 @@ func BenchmarkAcknowledgement(b *testing.B) {
 	})
 }
 
-// medianAck sends requests on a schedule, without waiting for responses.
+// BenchmarkDeletions sends 16 KiB requests at 5 MB/s for a minute. The WAL objects of the first 30 s
+// fall due after about 45 s, so it reports on the last third, and on the first for comparison.
+func BenchmarkDeletions(b *testing.B) {
+	const byteRate, partitions, third = 5_000_000, 8, 6000
+	c := harness.NewCluster(b, harness.RunEtcd(b, 1), harness.RunMinIO(b), "--cluster-checkpoint-interval=30s", "--cluster-gc-delay=15s")
+	harness.Must(b, c.Grow(1))
+	harness.CreateTopic(b, c.Addresses(), dataTopic, partitions, nil)
+	latencies := scheduledAcks(b, c.Nodes[0].Address, byteRate, partitions, 3*third)
+	for name, part := range map[string][]float64{"before": latencies[:third], "deleting": latencies[2*third:]} {
+		slices.Sort(part)
+		b.ReportMetric(1000*part[third*99/100], name+"-p99-ms")
+	}
+}
+
 func medianAck(b *testing.B, address string, byteRate int) float64 {
-	const requests = 1000
-	c, err := harness.Dial(address, harness.Timeout)
+	return middle(scheduledAcks(b, address, byteRate, 1, 1000))
+}
+
+// scheduledAcks sends requests to the partitions in turn, on a schedule and without waiting for
+// responses. It returns the seconds that each took.
+func scheduledAcks(b *testing.B, address string, byteRate, partitions, requests int) []float64 {
+	c, err := harness.Dial(address, time.Minute+harness.Timeout)
 	harness.Must(b, err)
 	defer c.Close()
-	frame := harness.ProduceFrame(harness.Timeout, randomBatch(16*kib), dataTopic, 0)
+	var frames [][]byte
+	for p := range int32(partitions) {
+		frames = append(frames, harness.ProduceFrame(harness.Timeout, randomBatch(16*kib), dataTopic, p))
+	}
 	sent := make(chan time.Time, requests)
 	go func() {
 		start := time.Now()
 		for n := range requests {
+			frame := frames[n%partitions]
 			time.Sleep(time.Until(start.Add(time.Duration(n*len(frame)) * time.Second / time.Duration(byteRate))))
 			sent <- time.Now()
 			_, _ = c.Write(frame) // AwaitAck reports a broken connection
@@ -55,7 +78,7 @@ func medianAck(b *testing.B, address string, byteRate int) float64 {
 		harness.Must(b, c.AwaitAck())
 		latencies = append(latencies, time.Since(<-sent).Seconds())
 	}
-	return middle(latencies)
+	return latencies
 }
 
 // BenchmarkPipelining sends 16 KiB requests over one connection, with 1, 5 and 64 in
