@@ -58,7 +58,10 @@ func TestBasicAuth(t *testing.T) {
 	}
 }
 
-func TestFailedLoginsAreLimited(t *testing.T) {
+// In real time, a slow machine would earn new attempts while it hashes.
+func TestFailedLoginsAreLimited(t *testing.T) { synctest.Test(t, failedLoginsAreLimited) }
+
+func failedLoginsAreLimited(t *testing.T) {
 	core, lines := observer.New(zap.DebugLevel)
 	g := mustOpen(t, configFile(t, "basic_auth_users:\n"+hashed(t, "prom", "right")+hashed(t, "other", "right")), zap.New(core))
 	for range 20 {
