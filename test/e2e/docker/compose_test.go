@@ -3,8 +3,10 @@
 package docker
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // project runs "docker compose" on one file.
@@ -50,6 +52,23 @@ func (compose project) network(t *testing.T, service string) string {
 	return inspect(t, compose("ps", "-q", service), ".HostConfig.NetworkMode")
 }
 
+// kill restarts a broker after "docker kill". It logs whether the others evicted it, which they
+// cannot if the container loses its name or address before their dial.
+func (compose project) kill(t *testing.T, victim string, brokers, addresses []string) {
+	t.Helper()
+	survivor := addresses[(slices.Index(brokers, victim)+1)%len(brokers)]
+	evictions := func() int { return strings.Count(compose("logs"), "evicted a broker") }
+	before := evictions()
+	container := compose("ps", "-q", victim)
+	start := time.Now()
+	docker(t, "kill", container)
+	await(t, " 2 brokers:", "kcat", "-b", survivor, "-L")
+	t.Logf("%s was gone %v after docker kill; evictions: %d", victim, time.Since(start), evictions()-before)
+	expectRecords(t, survivor, addresses...)
+	docker(t, "start", container)
+	awaitHealthy(t, container)
+}
+
 func testComposeSingleNode(t *testing.T, compose project) {
 	compose.up(t, "kaasd")
 	produce(t, localBroker, "kept")
@@ -73,6 +92,9 @@ func testComposeCluster(t *testing.T, compose project) {
 	expect(t, run(t, "kcat", "-b", "localhost:19092", "-L"), addresses...)
 	expect(t, strings.ToLower(run(t, "curl", "-fsS", "http://localhost:19404/ui/")), "<html")
 	produceFromContainer(t, compose.network(t, "kaasd-1"), "kaasd-1:9092")
+	for _, broker := range brokers {
+		compose.kill(t, broker, brokers, addresses)
+	}
 
 	compose.down(t, brokers...)
 	compose.up(t, brokers...)

@@ -39,6 +39,7 @@ func TestBundledEtcd(t *testing.T) {
 		s.expectSame("claims and pods", s.ids("pvc,pods"), before)
 	})
 	s.step("rolling restart", func() { s.restartBrokers(load) })
+	s.step("killed brokers", func() { s.killBrokers(load) })
 	s.step("deleted pods", func() {
 		s.Run("kubectl -n kafka delete pod kaasd-0 kaasd-etcd-2")
 		load.awaitProgress("the deletion of two pods")
@@ -127,6 +128,23 @@ func (s *site) restartBrokers(load *load) {
 		s.Run("kubectl -n kafka delete pod " + pod)
 		s.Await("kubectl -n kafka wait --for condition=Ready pod/" + pod)
 		expectNoStall(s.t, load.awaitProgress("the restart of "+pod))
+	}
+}
+
+// killBrokers sends SIGKILL to each broker's container, as the kernel does when it is out of memory.
+// The pod keeps its address, so the other brokers are refused.
+func (s *site) killBrokers(load *load) {
+	for i := range brokers {
+		pod := fmt.Sprint("kaasd-", i)
+		const status = " -o 'jsonpath={.status.containerStatuses[0].containerID}'"
+		container := strings.TrimPrefix(s.Run("kubectl -n kafka get pod "+pod+status), "containerd://")
+		s.Run("ctr --address /run/containerd/containerd.sock --namespace k8s.io tasks kill --signal KILL " + container)
+		s.Await(fmt.Sprintf(`for i in $(seq 0 %d); do kubectl -n kafka logs kaasd-$i || true; done |
+			grep 'evicted a broker.*"broker":%d,'`, brokers-1, i))
+		expectNoStall(s.t, load.awaitProgress("the kill of "+pod))
+		s.Await("kubectl -n kafka get pod " + pod + status + " | grep -v " + container)
+		s.Await("kubectl -n kafka wait --for condition=Ready pod/" + pod)
+		load.awaitProgress("the return of " + pod)
 	}
 }
 
