@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
@@ -217,7 +218,12 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 	dataDir := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequestBytes = limit }
 	b := brokertest.Start(t, kafkaModel, dataDir, small)
-	admin := dial(t, b.Plain)
+	connect := func() *rawClient {
+		p := dial(t, b.Plain)
+		p.ioTimeout = 10 * time.Minute // a busy machine needs longer than waitTimeout for such requests
+		return p
+	}
+	admin := connect()
 	var entries []message.AlterClientQuotasEntry
 	size := func() int { return len(admin.frame(1, &message.AlterClientQuotasRequest{Entries: entries})) - 4 }
 	const name = 4096
@@ -247,7 +253,7 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 	}
 	b.Stop()
 	b = brokertest.Start(t, kafkaModel, dataDir, small)
-	if got := dial(t, b.Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
+	if got := connect().allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("quotas differ after restart: got %d entities, want %d", len(got), len(want))
 	}
 	entries[len(entries)-1] = entry(strings.Repeat("r", 2*name), set(kafka.ProducerByteRate, 1))

@@ -41,6 +41,7 @@ type rawClient struct {
 	net.Conn
 	clientID     string
 	nullClientID bool
+	ioTimeout    time.Duration // bounds the write of a request, and the read of a response
 	correlation  int32
 	pending      []pendingRequest // requests awaiting a response, oldest first
 }
@@ -58,7 +59,7 @@ func dial(t testing.TB, address string) *rawClient {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return &rawClient{t: t, Conn: conn, clientID: "peer"}
+	return &rawClient{t: t, Conn: conn, clientID: "peer", ioTimeout: waitTimeout}
 }
 
 // apiOf returns the API that a request belongs to.
@@ -127,7 +128,7 @@ func (noFields) Fields(*codec.Cursor) {}
 
 func (p *rawClient) writeRaw(b []byte) {
 	p.t.Helper()
-	if err := p.SetWriteDeadline(time.Now().Add(waitTimeout)); err != nil {
+	if err := p.SetWriteDeadline(time.Now().Add(p.ioTimeout)); err != nil {
 		p.t.Fatal(err)
 	}
 	if _, err := p.Write(b); err != nil {
@@ -181,7 +182,7 @@ func (p *rawClient) readFrame() []byte {
 }
 
 func (p *rawClient) tryReadFrame() ([]byte, error) {
-	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
+	if err := p.SetReadDeadline(time.Now().Add(p.ioTimeout)); err != nil {
 		return nil, err
 	}
 	var size [4]byte
