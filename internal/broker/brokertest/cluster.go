@@ -82,6 +82,7 @@ func (c *Cluster) Try(id kafka.BrokerID, options ...func(*broker.Config)) (*Brok
 	join := func(cfg *broker.Config) {
 		cfg.NodeID, cfg.Cluster.KV, cfg.Cluster.Bucket = id, links.KV, links.Bucket
 		cfg.Cluster.Listen, cfg.Cluster.WALInterval, cfg.Cluster.Shards = "127.0.0.1:0", time.Millisecond, 6
+		cfg.Cluster.Lease = time.Hour // so that it expires on no machine; a test of the expiry sets its own
 	}
 	log := zaptest.NewLogger(c.t, zaptest.Level(zap.WarnLevel)).Named(fmt.Sprint("broker", id))
 	b, err := Try(c.t, log, slices.Concat([]func(*broker.Config){join}, c.options, options)...)
