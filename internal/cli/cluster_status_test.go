@@ -74,6 +74,7 @@ func TestClusterStatusShowsDifferences(t *testing.T) {
 	passwords := []string{"first", "first", "second"}
 	c := brokertest.StartCluster(t, 3, func(c *broker.Config) {
 		c.CredentialsFile = writeFile(t, `{"users":[{"username":"a","authType":"plain","plainPassword":"`+passwords[c.NodeID-1]+`"}]}`)
+		c.Cluster.Lease = 6 * time.Second // brokers compare their settings once per lease
 		if c.NodeID == 2 {
 			c.Quota.PolicyFile = writeFile(t, "version: 1\n")
 		}

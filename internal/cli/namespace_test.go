@@ -41,6 +41,9 @@ var ownerOfAPrivateTopic = regexp.MustCompile(`, owned by user admin|("owner":)(
 var noteOnOutsider = regexp.MustCompile(`note: (app|audit|etl) is not a member of tenant (shop|bank), and must use the full name ` +
 	`"(shop|bank)\.(orders|billing|tx|etl\.|)"; if it is in a namespace, it can only read topics, .*\n`)
 
+// sizeOfTheCopy matches a batch of two records. The time between them takes one to three bytes.
+var sizeOfTheCopy = regexp.MustCompile(`(?m)^(copy .*) (88|89|90) B$`)
+
 // transcript runs commandsOfATeam and returns their output. The commands for ACLs run as admin.
 func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 	b.t.Helper()
@@ -56,6 +59,7 @@ func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 		}
 		output = ownerOfAPrivateTopic.ReplaceAllString(output, "$1")
 		output = noteOnOutsider.ReplaceAllString(output, "")
+		output = sizeOfTheCopy.ReplaceAllString(output, "$1 88 B")
 		lines = append(lines, line)
 		lines = append(lines, strings.Split(strings.ReplaceAll(output, b.address, "BROKER"), "\n")...)
 	}
