@@ -132,15 +132,24 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		}
 		return nil, &os.PathError{Op: "lock", Path: name, Err: err}
 	}
+	lock := lockedFile{f}
 	err = f.Truncate(0)
 	if err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
 	if err != nil && !errors.Is(wrapFull(err), ErrFull) { // the lock works without the PID
-		f.Close()
+		lock.Close()
 		return nil, err
 	}
-	return f, nil
+	return lock, nil
+}
+
+type lockedFile struct{ *os.File }
+
+// Close unlocks first. A child process that is just starting has a copy of the descriptor, which would keep the lock.
+func (f lockedFile) Close() error {
+	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // after an error, the last close releases it
+	return f.File.Close()
 }
 
 // Locked briefly takes a shared lock, which needs only read access.
@@ -152,7 +161,7 @@ func (osFS) Locked(name string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer lockedFile{f}.Close()
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return &LockedError{Name: name, PID: holder(f)}
