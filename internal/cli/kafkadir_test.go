@@ -49,3 +49,17 @@ func TestValidateChecksMetaPropertiesAsStartDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupOfANewerFormatAsksForTheBrokersVersion(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("version=99\nnode.id=1\ncluster.id=stored\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const want = "(use the broker's version of kaasd)"
+	for _, command := range []string{"backup", "mark-uploaded"} {
+		code, _, stderr := run(nil, "storage", command, t.TempDir(), "--data-dir", dir)
+		if code != 3 || !strings.Contains(stderr, want) {
+			t.Errorf("%s: got exit status %d, %q; want 3 and %q", command, code, stderr, want)
+		}
+	}
+}

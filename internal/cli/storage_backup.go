@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/storage/backup"
+	"kaasd/internal/storage/segment"
 )
 
 // localBroker holds the flags that select a broker on this host.
@@ -127,6 +128,9 @@ func (b *backupCommand) run(c *cobra.Command, args []string) error {
 }
 
 func sourceError(err error) error {
+	if errors.Is(err, segment.ErrUnsupportedVersion) {
+		return exit.Errorf(exit.Input, "%v (use the broker's version of kaasd)", err)
+	}
 	return exit.Errorf(exit.Input, "%v (select the broker's directory with --data-dir)", err)
 }
 

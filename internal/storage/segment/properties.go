@@ -23,6 +23,9 @@ var formats = map[string]storage.Format{
 	"1": storage.Format1, "2": storage.Format2, "3": storage.Format3, "4": storage.Format4, "5": storage.Format5,
 }
 
+// ErrUnsupportedVersion reports a data directory in a format that this release cannot read.
+var ErrUnsupportedVersion = errors.New("unsupported version")
+
 // properties is the content of meta.properties.
 type properties struct {
 	format    storage.Format
@@ -157,7 +160,7 @@ func decodeProperties(raw []byte) (properties, error) {
 				return p, ErrIncompleteBackup
 			}
 			if p.format = formats[value]; p.format == 0 {
-				return p, fmt.Errorf("%s: unsupported version %q (expected 1, 2, 3 or 4)", propertiesFile, value)
+				return p, fmt.Errorf("%s: %w %q (expected 1 to %d)", propertiesFile, ErrUnsupportedVersion, value, len(formats))
 			}
 		case "boot.id":
 			p.bootID = value
