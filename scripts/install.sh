@@ -37,6 +37,7 @@ if [ "$only" != smoke ]; then
   need unzip unzip
   need busybox busybox-static
   need jq jq
+  need ip iproute2
   need openssl openssl
   need rpm rpm
   need systemd-analyze systemd

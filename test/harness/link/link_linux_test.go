@@ -1,0 +1,52 @@
+package link
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type arrivals []time.Time
+
+func (a *arrivals) Write(p []byte) (int, error) {
+	*a = append(*a, time.Now())
+	return len(p), nil
+}
+
+// At 12 Mbit/s, a packet takes 1 ms.
+func TestDelayRateLossAndOutage(t *testing.T) {
+	for name, tt := range map[string]struct {
+		loss             float64
+		interval, outage time.Duration
+		least, most      int
+	}{
+		"below the rate":   {interval: 2 * time.Millisecond, least: 1000, most: 1000},
+		"beyond the queue": {least: 101, most: 101},
+		"loss":             {interval: 2 * time.Millisecond, loss: 0.5, least: 380, most: 620},
+		"outage":           {interval: 2 * time.Millisecond, outage: 599 * time.Millisecond, least: 700, most: 700},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &Link{Options: Options{RoundTrip: 80 * time.Millisecond, Mbit: 12, Loss: tt.loss}}
+			go l.Outage(tt.outage)
+			synctest.Wait()
+			from, sender := io.Pipe()
+			go func() {
+				defer sender.Close()
+				for range 1000 {
+					sender.Write(make([]byte, mtu))
+					time.Sleep(tt.interval)
+				}
+			}()
+			start := time.Now()
+			var got arrivals
+			l.carry(from, &got)
+			if len(got) < tt.least || len(got) > tt.most {
+				t.Fatalf("%s: %d of 1,000 packets arrived, want %d to %d", name, len(got), tt.least, tt.most)
+			}
+			if took := got[0].Sub(start); tt.loss == 0 && tt.outage == 0 && took != 41*time.Millisecond {
+				t.Errorf("%s: the first packet took %v, want 41ms", name, took)
+			}
+		})
+	}
+}
