@@ -89,7 +89,7 @@ func describeNonTLS(head [5]byte) string {
 	if head[0] == handshakeRecord {
 		return "invalid TLS record"
 	}
-	if what := wrongProtocol([sizeBytes]byte(head[:])); what != "" {
+	if what := wrongProtocol([sizeBytes]byte(head[:]), 0); what != "" {
 		return what
 	}
 	if head[0] == 0 {

@@ -166,7 +166,7 @@ func (c *conn) muteBeforeBody(session Session, m Mute) error {
 // checkSize validates the size prefix.
 func (c *conn) checkSize(session Session, size int) error {
 	head := [sizeBytes]byte(c.buf[c.first:])
-	if what := wrongProtocol(head); what != "" {
+	if what := wrongProtocol(head, c.server.options.MaxRequestBytes); what != "" {
 		return frameErrorf("%s", what)
 	}
 	if size < 0 {
