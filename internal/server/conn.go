@@ -87,6 +87,7 @@ type conn struct {
 	sentOneWay     bool          // any request was
 	oneWayUnserved bool          // the last request was, and has not been served
 	waited         inputWait     // see abandoned.go
+	wasMuted       bool          // at any time
 	sentFirstByte  bool          // of the current request's response
 	finishing      bool          // only one-way requests are served
 	leftOver       bool          // counted in Server.leftOver

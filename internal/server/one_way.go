@@ -148,17 +148,27 @@ func (c *conn) extendShutdownRead(due *time.Time) bool {
 	return true
 }
 
-// warnOfDiscardedOneWay tells the operator if the broker ends a connection that has unserved one-way
-// requests, because their producer cannot notice the loss.
+// warnOfDiscardedOneWay tells the operator if a connection ends with unserved one-way requests,
+// because their producer cannot notice the loss.
+//
+// A close by the peer counts only after a mute. A muted connection looks idle to a proxy, which then
+// closes it and drops what it has buffered. A cut exactly between two requests stays unseen.
 func (c *conn) warnOfDiscardedOneWay(session Session, reason error) {
 	if cause := context.Cause(c.life); cause != nil {
 		reason = cause
 	}
-	byClient := errors.Is(reason, io.EOF) || errors.Is(reason, io.ErrUnexpectedEOF) || isDisconnect(reason)
-	if byClient || errors.Is(reason, errTooManyLeftOver) || !c.hasUnservedOneWay(session) {
+	byPeer := errors.Is(reason, io.EOF) || errors.Is(reason, io.ErrUnexpectedEOF) || isDisconnect(reason)
+	if byPeer && !c.wasMuted {
 		return
 	}
-	const message = "closing a connection discards its acks=0 requests, and the producer gets no error; produce with acks=1 or acks=all"
+	if errors.Is(reason, errTooManyLeftOver) || !c.hasUnservedOneWay(session) {
+		return
+	}
+	message := "closing a connection discards its acks=0 requests, and the producer gets no error; produce with acks=1 or acks=all"
+	if byPeer {
+		message = "a throttled connection ended inside an acks=0 request, so records are lost; " +
+			"raise the idle timeout of any proxy, or produce with acks=1 or acks=all"
+	}
 	user := session.Name()
 	if suppressed, ok := c.server.logLimiter.Allow(message+" "+logGroup(c.host), user, time.Now()); ok {
 		c.server.log.Warn(message, append(c.fields(reason), zap.String("user", user), limit.Suppressed(suppressed))...)

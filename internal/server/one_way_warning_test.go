@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestCloseWarnsOnlyIfItDiscardsOneWayRequests(t *testing.T) {
@@ -58,6 +59,48 @@ func TestCloseWarnsOnlyIfItDiscardsOneWayRequests(t *testing.T) {
 			if len(got) != tt.want || tt.want > 0 && got[0].ContextMap()["user"] != "alice" {
 				t.Errorf("got the warnings %v, want %d about alice", got, tt.want)
 			}
+		})
+	}
+}
+
+func TestPeerThatCutsAThrottledOneWayRequestCausesAWarning(t *testing.T) {
+	whole := padded("one-way", 9000)
+	other := padded("other", 9000)
+	for name, tt := range map[string]struct {
+		muted bool
+		last  []byte
+		want  int
+	}{
+		"inside the body":        {muted: true, last: whole[:5000], want: 1},
+		"inside the head":        {muted: true, last: whole[:100], want: 1},
+		"after a whole request":  {muted: true, last: whole},
+		"after another request":  {muted: true, last: other},
+		"inside another request": {muted: true, last: other[:5000]},
+		"never muted":            {last: whole[:5000]},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachDisconnect(t, func(t *testing.T, useTLS bool, how string) {
+				s := startOneWay(t, useTLS)
+				if !tt.muted {
+					s.mute.move(time.Now())
+				}
+				c, socket := s.connect()
+				c.send(slices.Concat(framed([]byte("one-way mute")), whole, tt.last))
+				if tt.muted {
+					served := s.awaitPause(t)
+					eventually(t, "the mute begins", func() bool { return served.mutedUntil.Load() != 0 })
+					s.leave(t, how, socket)
+					s.mute.move(time.Now())
+				} else {
+					eventually(t, "the whole requests are served", func() bool { return len(s.requests()) == 2 })
+					disconnects[how](t, socket)
+				}
+				eventually(t, "the connection ends", func() bool { return s.handler.ended.Load() == 1 })
+				got := s.logs.FilterMessageSnippet("ended inside an acks=0 request").Len()
+				if got != tt.want || s.logs.Len() != tt.want {
+					t.Errorf("got the warnings %v, want %d about the cut request", s.logs.All(), tt.want)
+				}
+			})
 		})
 	}
 }

@@ -36,6 +36,7 @@ func (c *conn) mute(m Mute) error {
 			c.noteWait(now.Sub(start))
 			return nil
 		}
+		c.wasMuted = true
 		c.mutedUntil.Store(now.Add(left).UnixMilli())
 		if timer == nil {
 			timer = time.NewTimer(left)
