@@ -139,14 +139,3 @@ func (g *acceptLimiter) charge(listener string, now int64) int64 {
 	}
 	return wait
 }
-
-func (g *acceptLimiter) preventWrap(now int64) {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	if g.broker != nil {
-		g.broker.PreventWrap(now)
-	}
-	for _, b := range g.listeners {
-		b.PreventWrap(now)
-	}
-}

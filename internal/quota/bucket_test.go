@@ -135,8 +135,12 @@ func TestOracle(t *testing.T) {
 			default:
 				n := 1 + int(r.ExpFloat64()*rate/4)
 				got, want := c.Charge(model.Produce, n, l.now), o.charge(n, at)
-				if want < 1e6-1 && got.Muted() || want > 1e6+1e3 && !got.Muted() ||
-					got.Muted() && math.Abs(float64(bucket.ToDuration(got.Wait()))-want) > 1e3+want*1e-6 {
+				// Costs are rounded to nanoseconds, and lowering the rate magnifies that error.
+				tolerance := 1e3 + want*1e-6 + 1e9/rate
+				wrongMute := want < 1e6-1 && got.Muted()
+				missingMute := want > 1e6+1e3 && !got.Muted()
+				wrongWait := got.Muted() && math.Abs(float64(got.Wait())-want) > tolerance
+				if wrongMute || missingMute || wrongWait {
 					t.Fatalf("seed %d step %d: wait %v, want %v", seed, step, bucket.ToDuration(got.Wait()), time.Duration(want))
 				}
 			}
@@ -282,15 +286,12 @@ func TestLoadExceedsLimitWithoutMutes(t *testing.T) {
 	}
 }
 
-func TestBucketSurvivesTickWraparound(t *testing.T) {
+func TestBucketThrottlesAfterYearsOfUptime(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(model.Produce, 5000, l.now)
 	for range 10 {
-		for range 90 {
-			l.now = l.now.Add(24 * time.Hour)
-			l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[model.Produce].PreventWrap(l.enforcer.clock.Ticks(l.now))
-		}
+		l.now = l.now.Add(90 * 24 * time.Hour)
 		if got := c.Charge(model.Produce, 3000, l.now).Millis(); got != 2000 {
 			t.Fatalf("after %v: %d ms, want 2000", l.now.Sub(l.begin), got)
 		}

@@ -161,7 +161,7 @@ func (r *Reporter) beginScan(now int64) (oldest int64) {
 		visitAll = m.SetBrokers(brokers) || visitAll
 	}
 	if visitAll {
-		return now - bucket.FarPast - bucket.MaxDebt
+		return now - bucket.FarPast
 	}
 	return now - bucket.ToTicks(e.model.Rules[model.Produce].Burst) - bucket.InactiveAfter
 }

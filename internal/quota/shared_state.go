@@ -244,7 +244,6 @@ func (s *sharedState) sample(now int64) {
 	s.clients.Sample(s.idle, now)
 	for l := range s.limits {
 		l.traffic.Sample(now)
-		l.bucket.PreventWrap(now)
 		l.parts.expire(l.bucket, now)
 	}
 	for k := range s.totals {

@@ -19,7 +19,6 @@ const (
 // full buckets, which does not affect enforcement. Clients notice evictions through the
 // generation.
 func (e *Enforcer) sweep(now int64) {
-	e.accept.preventWrap(now)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	after, n := e.options.Idle, max(minSweep, len(e.accounts.all)/sweepDivisor)
@@ -40,11 +39,6 @@ func (e *Enforcer) sweep(now int64) {
 }
 
 func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (evicted bool) {
-	for _, b := range a.buckets {
-		if b != nil {
-			b.PreventWrap(now)
-		}
-	}
 	switch {
 	case !a.idle(after, now):
 		return false

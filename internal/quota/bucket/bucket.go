@@ -50,7 +50,7 @@ func New(m *Meter, rate float64, r model.Rule, now int64) *Bucket {
 	lim := newLimit(m, rate, r, now)
 	b := &Bucket{meter: m, Level: model.NoLevel, HadLimit: !lim.isUnlimited()}
 	b.limit.Store(lim)
-	b.schedule.tail.Store(now - FarPast/2)
+	b.schedule.tail.Store(now - FarPast)
 	b.zeroAt.Store(now)
 	if b.HadLimit {
 		b.zeroAt.Add(-lim.burst)
@@ -164,11 +164,11 @@ func (b *Bucket) Burst() time.Duration { return ToDuration(b.limit.Load().burst)
 func (b *Bucket) EmptyAt() int64 { return b.zeroAt.Load() }
 
 // LastThrottle returns the time in ticks and the length in milliseconds of the last
-// announced throttle. ok is false if there has been none, or it has expired.
+// announced throttle. ok is false if there has been none.
 func (b *Bucket) LastThrottle() (at, millis int64, ok bool) {
 	ok = b.throttled.Load() > 0
 	at = b.throttledAt.Load()
-	return at, int64(b.lastMillis.Load()), ok && at != Expired
+	return at, int64(b.lastMillis.Load()), ok
 }
 
 // Backdate keeps a new bucket full for charges that arrived up to d before its creation.
@@ -186,7 +186,7 @@ func (b *Bucket) throttle(lim *rateLimit, paidAt, now int64) Throttle {
 // Announce counts a throttle that is sent to a client.
 func (t Throttle) Announce() {
 	b := t.bucket
-	nanos := t.Wait() >> tickShift
+	nanos := t.Wait()
 	b.throttleNanos.Add(nanos)
 	b.lastMillis.Store(t.Millis())
 	b.throttledAt.Store(t.at)
@@ -284,7 +284,7 @@ func (b *Bucket) Idle(now int64) time.Duration {
 	if lim := b.limit.Load(); !lim.isUnlimited() {
 		span -= lim.burst
 	}
-	return time.Duration(span >> tickShift)
+	return ToDuration(span)
 }
 
 // Drain takes up to n units without going into debt, and returns the rest.

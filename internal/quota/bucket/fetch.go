@@ -74,7 +74,6 @@ func (b *Bucket) savedCredit(slot *Slot, lim *rateLimit, now int64) int64 {
 // fetchDebt returns the debt in ticks that a connection's fetch faces, and reports
 // whether the fetch must wait.
 func (b *Bucket) fetchDebt(slot *Slot, lim *rateLimit, zero, now int64) (debt int64, blocked bool) {
-	slot.preventWrap(now)
 	debt = zero - now
 	if slot.started(lim, now) {
 		// A consumer that fetches back to back always holds a reservation. Ignore

@@ -21,12 +21,9 @@ const (
 // the cost per second. To fit in one word, it is stored as the time at which it falls to one tick.
 type recentCost int64
 
-// maxDecay is more than any sum needs to decay. A time further ahead has wrapped.
-const maxDecay = 42 * Second
-
 func (r recentCost) at(now int64) int64 {
 	left := int64(r) - now
-	if left <= 0 || left > maxDecay {
+	if left <= 0 {
 		return 0
 	}
 	return int64(math.Exp(ToSeconds(left)))

@@ -21,7 +21,7 @@ func TestQuietFetchesInDebtKeepToTheirPart(t *testing.T) {
 		want        float64 // part of the rate
 	}{
 		{connections: 1, want: 0.1},
-		{connections: 1, start: math.MaxInt64 - 20*Second, want: 0.1},
+		{connections: 1, start: FarPast / 2, want: 0.1},
 		{connections: 16, want: 0.4},
 		{connections: 16, reconnect: true, want: 0.5},
 	} {

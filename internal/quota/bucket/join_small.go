@@ -15,10 +15,7 @@ const (
 // admitSmall reports whether a first request of size units need not wait, and if so takes its credit.
 // The caller holds holdQueues.mu.
 func (l *rateLimit) admitSmall(size int, now int64) bool {
-	owed := l.smallJoinsPaidAt.Load() - now
-	if owed < 0 || owed > maxClockLag { // the latter is a time so old that it has wrapped
-		owed = 0
-	}
+	owed := max(l.smallJoinsPaidAt.Load()-now, 0)
 	cost := l.cost(size * smallJoinParts)
 	if size == 0 || cost > (smallJoinCredit-owed)/smallJoinRoom {
 		return false

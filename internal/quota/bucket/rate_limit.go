@@ -8,14 +8,13 @@ import (
 	"kaasd/internal/quota/model"
 )
 
-// Buckets measure time in ticks of 1/256 ns since the enforcer started. Ticks wrap after
-// 834 days, so they are compared by signed difference. No two compared times are more
-// than half of that apart; see wrap.go.
+// Buckets measure time in ticks, which are nanoseconds since the enforcer started. They last 292 years.
 const (
-	tickShift   = 8
-	tick        = 1 << tickShift
-	Millisecond = int64(time.Millisecond) << tickShift
-	Second      = int64(time.Second) << tickShift
+	Millisecond = int64(time.Millisecond)
+	Second      = int64(time.Second)
+
+	// FarPast exceeds any uptime, so now-FarPast lies before every event.
+	FarPast = 100 * 365 * 24 * 3600 * Second
 
 	// MaxDebt caps a bucket's debt. It exceeds the 24.8 days that fit in
 	// throttle_time_ms.
@@ -29,20 +28,20 @@ const (
 type Clock struct{ Start time.Time }
 
 // Ticks converts a time to ticks.
-func (c Clock) Ticks(now time.Time) int64 { return int64(now.Sub(c.Start)) << tickShift }
+func (c Clock) Ticks(now time.Time) int64 { return int64(now.Sub(c.Start)) }
 
-// Time converts ticks to a time in UTC, which must be within 417 days of the present.
-func (c Clock) Time(ticks int64) time.Time {
-	uptime := time.Since(c.Start)
-	fromNow := time.Duration((ticks - ToTicks(uptime)) >> tickShift)
-	return c.Start.Add(uptime + fromNow).UTC().Round(0)
-}
+// Time converts ticks to a time in UTC.
+func (c Clock) Time(ticks int64) time.Time { return c.Start.Add(ToDuration(ticks)).UTC().Round(0) }
+
+// Age returns how long ago an event was. It is never negative, although another goroutine
+// may have stored at after the caller read now.
+func Age(at, now int64) time.Duration { return ToDuration(max(now-at, 0)) }
 
 // ToTicks converts a duration to ticks.
-func ToTicks(d time.Duration) int64 { return int64(d) << tickShift }
+func ToTicks(d time.Duration) int64 { return int64(d) }
 
-// ToDuration converts ticks to a duration, rounded up.
-func ToDuration(ticks int64) time.Duration { return time.Duration((ticks + tick - 1) >> tickShift) }
+// ToDuration converts ticks to a duration.
+func ToDuration(ticks int64) time.Duration { return time.Duration(ticks) }
 
 // ToSeconds converts ticks to seconds.
 func ToSeconds(ticks int64) float64 { return float64(ticks) / float64(Second) }

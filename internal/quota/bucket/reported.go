@@ -2,14 +2,13 @@ package bucket
 
 import (
 	"math/rand/v2"
-	"time"
 
 	"kaasd/internal/quota/ledger"
 	"kaasd/internal/quota/model"
 )
 
 const (
-	ShareTimeout = int64(ledger.Timeout) << tickShift
+	ShareTimeout = int64(ledger.Timeout)
 	// InactiveAfter is how long a bucket is still reported after it could have
 	// refilled.
 	InactiveAfter = 10 * Second
@@ -70,7 +69,7 @@ func (c *Reported) Report() ledger.Report {
 		credit -= lim.burst
 	}
 	return ledger.Report{
-		Budget:  ledger.Budget{Name: c.Name, Rate: lim.configured, Burst: time.Duration(lim.burst >> tickShift)},
+		Budget:  ledger.Budget{Name: c.Name, Rate: lim.configured, Burst: ToDuration(lim.burst)},
 		Session: c.session, Charged: c.charged, Balance: float64(credit) / lim.perUnit, New: c.isNew,
 	}
 }
@@ -103,7 +102,7 @@ func (b *Bucket) setFraction(fraction float64, now int64) *rateLimit {
 	if old.rate == old.configured*fraction {
 		return old
 	}
-	lim := newLimit(b.meter, old.configured, model.Rule{Burst: time.Duration(old.burst >> tickShift)}, now)
+	lim := newLimit(b.meter, old.configured, model.Rule{Burst: ToDuration(old.burst)}, now)
 	lim.setFraction(fraction)
 	b.adjustLimit(old, lim)
 	for {

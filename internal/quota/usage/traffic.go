@@ -83,10 +83,8 @@ func (t *Counter) EndMute(c bucket.Clock) {
 func (t *Counter) ThrottledWithin(d time.Duration, now int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.muted > 0 || t.hasLastThrottle() && bucket.Age(t.throttledAt, now) < d
+	return t.muted > 0 || t.throttled > 0 && bucket.Age(t.throttledAt, now) < d
 }
-
-func (t *Counter) hasLastThrottle() bool { return t.throttled > 0 && t.throttledAt != bucket.Expired }
 
 func (t *Counter) current(now int64) bucket.Counts {
 	t.mu.Lock()
@@ -106,11 +104,6 @@ func (t *Counter) currentLocked(now int64) bucket.Counts {
 func (t *Counter) Sample(now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.throttledAt = bucket.Expire(t.throttledAt, now)
-	if t.muted > 0 && now-t.mutedSince > bucket.FarPast {
-		t.mutedNanos = t.currentLocked(now)[mutedNanosCount]
-		t.mutedSince = now
-	}
 	if s := t.currentLocked(now); s != (bucket.Counts{}) {
 		t.ensureHistory(now).Add(s, now)
 	}
@@ -154,7 +147,7 @@ func (t *Counter) Status(c bucket.Clock, now int64) Traffic {
 			MutedConnections:  t.muted,
 		},
 	}
-	if t.hasLastThrottle() {
+	if t.throttled > 0 {
 		s.LastThrottledAt = new(c.Time(t.throttledAt))
 	}
 	return s

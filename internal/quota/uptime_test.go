@@ -26,7 +26,6 @@ func TestOldEventsStayInThePast(t *testing.T) {
 		for day := 1; day < 2000; day++ {
 			time.Sleep(24 * time.Hour)
 			now := clock.Ticks(time.Now())
-			b.PreventWrap(now)
 			counter.Sample(now)
 			if got := clock.Time(now); !got.Equal(time.Now()) {
 				t.Fatalf("day %d: got the time %v, want %v", day, got, time.Now())
@@ -35,8 +34,8 @@ func TestOldEventsStayInThePast(t *testing.T) {
 				t.Fatalf("day %d: the throttle of day 0 is current", day)
 			}
 			at := counter.Status(clock, now).LastThrottledAt
-			if known := at != nil; known != (day <= 400) || known && !at.Equal(clock.Start) {
-				t.Fatalf("day %d: got a last throttle at %v, want day 0 for 400 days and then none", day, at)
+			if at == nil || !at.Equal(clock.Start) {
+				t.Fatalf("day %d: got a last throttle at %v, want day 0", day, at)
 			}
 			claim, _ := b.Take(&slot, 100, now)
 			if claim.Granted != 100 {
