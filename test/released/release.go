@@ -32,7 +32,10 @@ const Current Release = "current"
 func Recording() (Release, bool) { return Release(*recordFlag), *recordFlag != "" }
 
 // Since reports whether r is the given release or a later one.
-func (r Release) Since(first Release) bool { return slices.Compare(r.numbers(), first.numbers()) >= 0 }
+func (r Release) Since(first Release) bool { return r.compare(first) >= 0 }
+
+// compare orders releases by their numbers. As text, 0.10.0 would precede 0.2.0.
+func (r Release) compare(other Release) int { return slices.Compare(r.numbers(), other.numbers()) }
 
 func (r Release) numbers() []int {
 	n := []int{math.MaxInt, 0, 0}
@@ -72,9 +75,18 @@ type File struct {
 
 func (f File) String() string { return string(f.Release) + "/" + filepath.Base(f.Path) }
 
-// Files returns the files of all releases whose names match a pattern. It fails the test if
-// there is none.
-func Files(t *testing.T, pattern string) (files []File) {
+// Files returns the files whose names match a pattern, from the oldest release to the newest.
+// It fails the test if there is none.
+func Files(t *testing.T, pattern string) []File {
+	t.Helper()
+	files := findFiles(t, pattern)
+	if len(files) == 0 {
+		t.Fatalf("no release in %s has a file %s", testdata(), pattern)
+	}
+	return files
+}
+
+func findFiles(t *testing.T, pattern string) (files []File) {
 	t.Helper()
 	releases, err := os.ReadDir(testdata())
 	harness.Must(t, err)
@@ -88,10 +100,9 @@ func Files(t *testing.T, pattern string) (files []File) {
 			}
 		}
 	}
-	if len(files) == 0 {
-		t.Fatalf("no release in %s has a file %s", testdata(), pattern)
-	}
+	slices.SortStableFunc(files, func(a, b File) int { return a.Release.compare(b.Release) })
 	return files
 }
 
-func testdata() string { return filepath.Join(harness.Root(), "test", "released", "testdata") }
+// testdata returns the directory of the recordings. The tests of this package replace it.
+var testdata = func() string { return filepath.Join(harness.Root(), "test", "released", "testdata") }
