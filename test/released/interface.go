@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -38,34 +39,58 @@ type Interface struct {
 }
 
 // Check fails the test for each line in a release's file name.txt that probe does not find
-// in the current code. Releases before first have no such file.
+// in the current code. The probe cannot run on releases before first.
 func Check(t *testing.T, name string, first Release, probe func(*testing.T, *Interface)) {
 	t.Helper()
 	if r, ok := Recording(); ok && r.Since(first) {
 		t.Run("record", func(t *testing.T) {
 			in := &Interface{Release: r, t: t, found: map[string]bool{}}
 			probe(t, in)
-			r.Write(t, name+".txt", in.text())
+			in.record(name + ".txt")
 		})
 	}
-	in := &Interface{Release: Current, t: t, found: map[string]bool{}, promised: map[string]Release{}}
-	for _, f := range slices.Backward(Files(t, name+".txt")) {
-		text, err := os.ReadFile(f.Path)
-		harness.Must(t, err)
-		for line := range strings.Lines(string(text)) {
-			in.promised[strings.TrimSpace(line)] = f.Release
-		}
-	}
+	in := &Interface{Release: Current, t: t, found: map[string]bool{}}
+	in.promised = readPromises(t, Files(t, name+".txt"))
 	probe(t, in)
 	for _, line := range in.missing() {
 		t.Errorf("release %s has this, and the current code does not: %s", in.promised[line], line)
 	}
 }
 
-// text returns the sorted lines, without the JSON keys and metrics that the next line implies.
-func (in *Interface) text() (text []byte) {
+// readPromises maps each line to the release of the first file that has it.
+func readPromises(t *testing.T, files []File) map[string]Release {
+	t.Helper()
+	promised := map[string]Release{}
+	for _, f := range slices.Backward(files) {
+		text, err := os.ReadFile(f.Path)
+		harness.Must(t, err)
+		for line := range strings.Lines(string(text)) {
+			promised[strings.TrimSpace(line)] = f.Release
+		}
+	}
+	return promised
+}
+
+// record stores the lines that no earlier release has. A release that adds none has no file.
+func (in *Interface) record(file string) {
+	in.t.Helper()
+	earlier := slices.DeleteFunc(findFiles(in.t, file), func(f File) bool { return f.Release.Since(in.Release) })
+	text := in.text(readPromises(in.t, earlier))
+	if len(text) == 0 {
+		harness.Must(in.t, os.RemoveAll(filepath.Join(testdata(), string(in.Release), file)))
+		return
+	}
+	in.Release.Write(in.t, file, text)
+}
+
+// text returns the sorted lines, without the known ones and the JSON keys and metrics that the
+// next line implies.
+func (in *Interface) text(known map[string]Release) (text []byte) {
 	lines := slices.Sorted(maps.Keys(in.found))
 	for i, line := range lines {
+		if _, ok := known[line]; ok {
+			continue
+		}
 		if isKeyOrMetric(line) && i+1 < len(lines) {
 			rest, ok := strings.CutPrefix(lines[i+1], line)
 			if ok && strings.ContainsAny(rest[:1], " .[") {

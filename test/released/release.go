@@ -2,8 +2,9 @@
 // code still offers it.
 //
 // A probe uses a program and notes each thing that it finds as a line of an Interface. With
-// -record-release, it first runs on the binary of that release, and its lines are stored.
-// It always runs on the current code, and must then find the lines of every release.
+// -record-release, it first runs on the binary of that release, and the lines that no earlier
+// release has are stored. It always runs on the current code, and must then find the lines of
+// every release.
 package released
 
 import (
