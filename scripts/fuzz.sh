@@ -4,15 +4,11 @@
 # A target whose saved inputs take all that time runs again, for those and 1,000 new ones.
 # What a target fails on stays in testdata/fuzz. The exit code is 1 when one failed.
 #
-# What it finds interesting stays in Go's cache alone. With --keep, nothing is
-# fuzzed: of the cache, a few small inputs that reach code which no seed does go
-# into testdata/fuzz, where every go test runs them (see scripts/corpus).
+# What it finds interesting stays in Go's cache alone.
 #
 #   fuzz.sh [TIME [TARGETS]]
-#   fuzz.sh --keep [TARGETS]
 set -uo pipefail
 cd "$(dirname "$0")/.."
-if [[ ${1:-} == --keep ]]; then exec go run ./scripts/corpus "${@:2}"; fi
 time=${1:-30s} only=${2:-.}
 out=$(mktemp) code=0 targets=0 tried=0 spent=0 built=
 binary=$(mktemp) cache=$(go env GOCACHE)/fuzz/$(go list -m)

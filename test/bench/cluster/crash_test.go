@@ -26,9 +26,7 @@ func BenchmarkCrash(b *testing.B) {
 			stores := runModeledStores(b)
 			reportMedians(b, func() figures {
 				f := figures{}
-				restartKaasd(b, stores.newCluster(b), d, numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
-					f.addRestart(c.Library, c.Report(b), start)
-				})
+				restartKaasd(b, stores.newCluster(b), d, options, f)
 				return f
 			})
 		})

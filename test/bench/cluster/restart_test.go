@@ -26,10 +26,6 @@ type disruption struct {
 	end     func(*harness.Process) error
 }
 
-func cleanStops(brokers int) disruption {
-	return disruption{brokers: brokers, end: (*harness.Process).Stop}
-}
-
 // BenchmarkRollingRestart reports each library's longest acknowledgement in one rolling restart of
 // three brokers, and its failed writes. A client has its default settings, six partitions and six
 // records a second.
@@ -38,34 +34,9 @@ func BenchmarkRollingRestart(b *testing.B) {
 	reportMedians(b, func() figures {
 		f := figures{}
 		options := numbered.Options{Partitions: 6, Rate: 6}
-		restartKaasd(b, stores.newCluster(b), cleanStops(3), numbered.Libraries, options, func(c *numbered.Client, start time.Time) {
-			f.addRestart(c.Library, c.Report(b), start)
-		})
-		restartKafka(b, cleanStops(3), options, f)
-		return f
-	})
-}
-
-// BenchmarkRollingRestartOfManyPartitions compares this build with the last release whose responses
-// wait for no move. Each of three brokers leads 2,000 partitions, and one of them restarts. Each client
-// sends 200 records a second, to its partitions in turn.
-func BenchmarkRollingRestartOfManyPartitions(b *testing.B) {
-	stores := runModeledStores(b)
-	binaries := map[string]string{"0.7.0": harness.Release(b, harness.Releases["0.7.0"]), "current": harness.Binary(b)}
-	reportMedians(b, func() figures {
-		f := figures{}
-		for name, binary := range binaries {
-			c := stores.newCluster(b, "--shutdown-timeout=5m") // a small machine needs more than 15 s for the handover
-			c.Binary = binary
-			options := numbered.Options{Partitions: 3000, Rate: 200}
-			restartKaasd(b, c, cleanStops(1), []string{"java", "librdkafka"}, options, func(c *numbered.Client, start time.Time) {
-				report := c.Report(b)
-				f.addRestart(name+"-"+c.Library, report, start)
-				latencies := report.Latencies(start.Before)
-				f[name+"-"+c.Library+"-p99-s"] = latencies[len(latencies)*99/100].Seconds()
-				f[name+"-"+c.Library+"-p90-s"] = latencies[len(latencies)*90/100].Seconds()
-			})
-		}
+		cleanStops := disruption{brokers: 3, end: (*harness.Process).Stop}
+		restartKaasd(b, stores.newCluster(b), cleanStops, options, f)
+		restartKafka(b, cleanStops, options, f)
 		return f
 	})
 }
@@ -75,19 +46,19 @@ func (f figures) addRestart(name string, report numbered.Report, start time.Time
 	f[name+"-failed"] = float64(report.Sent - len(report.Acked))
 }
 
-func restartKaasd(
-	b *testing.B, c *harness.Cluster, d disruption, libraries []string, o numbered.Options, report func(*numbered.Client, time.Time),
-) {
+func restartKaasd(b *testing.B, c *harness.Cluster, d disruption, o numbered.Options, f figures) {
 	defer c.Close()
 	harness.Must(b, c.Grow(3))
 	o.Servers = c.Addresses()
-	fleet := numbered.StartFleet(b, libraries, o, func(topic string) { harness.CreateTopic(b, o.Servers, topic, int32(o.Partitions), nil) })
+	fleet := numbered.StartFleet(b, numbered.Libraries, o, func(topic string) {
+		harness.CreateTopic(b, o.Servers, topic, int32(o.Partitions), nil)
+	})
 	start := restartInTurn(b, fleet, d.brokers, func(i int) {
 		harness.Must(b, d.end(c.Nodes[i].Process))
 		harness.Must(b, c.Start())
 	})
 	for _, client := range fleet {
-		report(client, start)
+		f.addRestart(client.Library, client.Report(b), start)
 	}
 }
 

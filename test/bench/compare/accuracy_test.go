@@ -43,10 +43,8 @@ func measureAccuracy(b *testing.B, env *environment) (rows [][]string) {
 	var stop atomic.Bool
 	defer stop.Store(true)
 	for _, name := range env.brokers {
-		if w.runsOn(name) {
-			t := &target{broker: env.start(b, name, w), workload: w}
-			flows = append(flows, t.saturateQuotas(b, &g, &stop)...)
-		}
+		t := &target{broker: env.start(b, name, w), workload: w}
+		flows = append(flows, t.saturateQuotas(b, &g, &stop)...)
 	}
 	time.Sleep(min(*quotaWindow, 12*time.Second)) // Kafka averages over 11 s
 	for _, f := range flows {

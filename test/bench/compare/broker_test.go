@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509/pkix"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,16 +83,11 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 		case "kaasd": // its commands also set up the releases
 		case "baseline":
 			e.binaries[name] = *baseline
-		case "kfake":
-			e.binaries[name] = filepath.Join(harness.Root(), "dist", "kfake")
-			build := exec.Command("go", "build", "-C", "kfake", "-trimpath", "-o", e.binaries[name])
-			build.Env = append(os.Environ(), "CGO_ENABLED=0")
-			harness.Run(b, build)
 		case "kafka": // scripts/install.sh provides it
 		default:
 			commit, ok := harness.Releases[name]
 			if !ok {
-				b.Fatalf("unknown broker %q (use kaasd, kaasd-os, kaasd-cpu-turns, kaasd-no-turns, kafka, kfake or a release, such as 0.3.0)", name)
+				b.Fatalf("unknown broker %q (use kaasd, kaasd-os, kaasd-cpu-turns, kaasd-no-turns, kafka or a release, such as 0.3.0)", name)
 			}
 			e.binaries[name] = harness.Release(b, commit)
 		}
@@ -125,14 +119,6 @@ func (e *environment) startKafka(b *testing.B, properties ...string) *broker {
 
 // command returns the command that starts a broker other than Kafka.
 func (e *environment) command(br *broker, w workload) *exec.Cmd {
-	if br.name == "kfake" {
-		_, port, _ := net.SplitHostPort(br.address)
-		args := []string{"-port", port, "-dir", br.dataDir}
-		if w.secure {
-			br.secureAddress, args = br.address, append(args, "-key-store", e.keyStore)
-		}
-		return harness.Command(e.binaries[br.name], args...)
-	}
 	listeners := "PLAINTEXT://" + br.address
 	args := []string{"start", "--data-dir", br.dataDir, "--http-listen", harness.FreeAddress(), "--group-initial-rebalance-delay-ms", "0"}
 	args = append(args, variants[br.name]...)
@@ -168,7 +154,7 @@ func (e *environment) launch(b *testing.B, name string, w workload) *broker {
 	br.Process, err = harness.Start(cmd)
 	check(b, err)
 	b.Cleanup(br.Kill)
-	for err := br.ping(w); err != nil; err = br.ping(w) {
+	for err := br.ping(); err != nil; err = br.ping() {
 		if time.Since(start) > 20*time.Second {
 			b.Fatalf("start %s: %v\n%s", name, err, br.Output())
 		}
@@ -180,15 +166,12 @@ func (e *environment) launch(b *testing.B, name string, w workload) *broker {
 
 // ping waits for a response. A connection alone does not show that the broker runs,
 // because kaasd binds and closes its ports once before it opens its data.
-func (br *broker) ping(w workload) error {
+func (br *broker) ping() error {
 	c, err := br.dial(harness.Timeout)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if w.secure && br.name == "kfake" { // its only listener has TLS
-		return nil
-	}
 	return c.RoundTrip(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{})
 }
 
@@ -198,9 +181,7 @@ func (e *environment) start(b *testing.B, name string, w workload) *broker {
 	br.clientID = w.name
 	br.connect(b, kgo.SeedBrokers(br.address))
 	if w.secure {
-		if name != "kfake" {
-			br.createUser(b, identity)
-		}
+		br.createUser(b, identity)
 		br.connect(b, kgo.SeedBrokers(br.secureAddress), kgo.DialTLSConfig(e.tls), login(identity))
 		check(b, br.WaitUntil(func() bool { _, err := br.admin.BrokerMetadata(b.Context()); return err == nil }))
 	}

@@ -51,9 +51,6 @@ func (w bystander) run(b *testing.B, env *environment) workloadResult {
 	var targets []*target
 	pin(b, os.Getpid(), cores) // a new broker inherits this
 	for _, name := range env.brokers {
-		if name == "kfake" {
-			continue
-		}
 		t := &target{broker: env.start(b, name, load), workload: load}
 		pin(b, t.PID(), cores)
 		if w.secure {

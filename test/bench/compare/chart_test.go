@@ -20,7 +20,7 @@ const (
 
 type series struct{ broker, color string }
 
-var chartSeries = []series{{"kaasd", "#0072b2"}, {"kafka", "#e69f00"}, {"kfake", "#999999"}}
+var chartSeries = []series{{"kaasd", "#0072b2"}, {"kafka", "#e69f00"}}
 
 var panels = []struct {
 	title  string

@@ -19,8 +19,8 @@ import (
 )
 
 var (
-	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup, ceilings and accuracy")
-	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers; kaasd-os has log.flush=os, "+
+	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup and accuracy")
+	brokerFlag   = flag.String("brokers", "kaasd,kafka", "comma-separated brokers; kaasd-os has log.flush=os, "+
 		"kaasd-cpu-turns has tenants.turns=cpu, kaasd-no-turns has tenants.turns=none, and 0.3.0 is that release")
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
@@ -65,7 +65,6 @@ func BenchmarkCompare(b *testing.B) {
 		step(name, func(b *testing.B) { r.slowDisk = append(r.slowDisk, slowDisks[name](b, env)...) })
 	}
 	step("startup", func(b *testing.B) { r.footprints = env.measureFootprints(b) })
-	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
 	for _, w := range bystanders {
 		step(w.name, func(b *testing.B) { r.bystanders = append(r.bystanders, w.run(b, env)) })
 	}
@@ -81,11 +80,10 @@ func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 	result := workloadResult{workload: w}
 	var targets []*target
 	for _, name := range env.brokers {
-		if w.runsOn(name) {
-			t := &target{broker: env.start(b, name, w), workload: w}
-			t.prepare(b)
-			targets, result.brokers = append(targets, t), append(result.brokers, brokerResult{name: name})
-		}
+		t := &target{broker: env.start(b, name, w), workload: w}
+		t.prepare(b)
+		targets = append(targets, t)
+		result.brokers = append(result.brokers, brokerResult{name: name})
 	}
 	result.alternate(func(i int) (sample, error) { return targets[i].round(b, w.length()) })
 	for i, t := range targets {

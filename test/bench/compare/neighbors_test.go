@@ -86,7 +86,7 @@ func produceForever(t *target, batch []byte) func(*rawConn) error {
 // BenchmarkNeighbors reports a light tenant's p99 produce latency alone and beside each
 // kind of heavy tenant.
 func BenchmarkNeighbors(b *testing.B) {
-	names := slices.DeleteFunc(strings.Split(*brokerFlag, ","), func(name string) bool { return name == "kfake" })
+	names := strings.Split(*brokerFlag, ",")
 	env := newEnvironment(b, names)
 	env.keepKafka(b)
 	check(b, os.WriteFile(env.policyFile, []byte(neighborPolicy), 0o600))

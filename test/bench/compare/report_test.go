@@ -24,7 +24,7 @@ type report struct {
 	shared, fixedRate, saturated []workloadResult
 	bystanders                   []workloadResult
 	footprints                   []footprint
-	ceilings, accuracy, slowDisk [][]string // table rows
+	accuracy, slowDisk           [][]string // table rows
 }
 
 type workloadResult struct {
@@ -170,7 +170,6 @@ func (r *report) markdown() string {
 		table(rowsOf(r.fixedRate), "Workload", "Broker", "p50 ms", "p99 ms", "Range of p99", "CPU s/GB") +
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +
 		table(rowsOf(r.saturated), "Workload", "Broker", "MB/s", "Range of MB/s", "CPU s/GB", "p99 ms", "Peak RSS MB") +
-		table(r.ceilings, "Machine ceiling", "MB/s", "Sender CPU s/GB") +
 		footprintTable(r.footprints) +
 		table(r.accuracy, "Quota of 10 MB/s", "Broker", "Error of the mean rate", fmt.Sprintf("MB/s per %v", (*quotaWindow/quotaSamples).Round(time.Millisecond))) +
 		r.changes()

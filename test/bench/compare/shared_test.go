@@ -53,9 +53,6 @@ func runShared(b *testing.B, env *environment) workloadResult {
 	result := workloadResult{workload: sharedBroker}
 	var targets []*sharedTarget
 	for _, name := range env.brokers {
-		if name == "kfake" {
-			continue
-		}
 		t := newSharedTarget(b, env.start(b, name, sharedBroker))
 		if name == "kafka" {
 			t.warmUp(func() (sample, error) { return t.round(b, warmUpFactor), nil })

@@ -42,9 +42,6 @@ func slowDiskSteps() map[string]func(*testing.B, *environment) [][]string {
 func (w slowDisk) run(b *testing.B, env *environment) (rows [][]string) {
 	label := filepath.Base(b.Name())
 	for _, name := range env.brokers {
-		if name == "kfake" {
-			continue
-		}
 		b.Run(name, func(b *testing.B) { // its end removes the disk
 			rows = append(rows, append([]string{label, name}, w.measure(b, env, name)...))
 			label = ""

@@ -25,7 +25,7 @@ type sample struct {
 	elapsed  time.Duration
 	p50      time.Duration // 0 if the client is saturated
 	p99      time.Duration // 0 if the client reports no latency
-	cpu      time.Duration // of the broker, without compiler; of the senders for a ceiling
+	cpu      time.Duration // of the broker, without compiler
 	compiler time.Duration // CPU time of the JIT compiler
 	clients  time.Duration // CPU time of the clients; only of the shared broker
 	requests [2]int64      // of each busy tenant; only of a bystander
@@ -53,8 +53,6 @@ type workload struct {
 
 	deleteBytes int64 // of another topic, during each measured round
 }
-
-func (w workload) runsOn(broker string) bool { return broker != "kfake" || !w.quotas && w.rate == 0 }
 
 // length returns the length of a measured round.
 func (w workload) length() time.Duration {
