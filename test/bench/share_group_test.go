@@ -22,6 +22,7 @@ const shareMembers = 4 // and as many partitions
 // BenchmarkShareConsumption reports how fast the members of a share group receive and
 // accept a backlog of 100-byte records, and the broker's CPU time for that. The clients
 // use the Java defaults: batches of 16 KiB, and fetches of 500 records that wait 500 ms.
+// Four franz-go members read a million records from four partitions.
 // With -short, it only checks that the benchmark works.
 func BenchmarkShareConsumption(b *testing.B) {
 	records, warmups := 1_000_000, 5

@@ -331,7 +331,8 @@ func TestIdleTenantCausesNoTurns(t *testing.T) {
 }
 
 // BenchmarkDispatcher starts turns that claim a cost but do no work. Its rate thus tells how many
-// processors the dispatcher could keep busy, on a machine with the given number.
+// processors the dispatcher could keep busy, on a machine with the given number. Extrapolated from
+// two EPYC cores, that is about 60 with full turns, and 9 with requests of 20 us that each wait.
 func BenchmarkDispatcher(b *testing.B) {
 	for _, processors := range []int64{8, 64} {
 		for _, cost := range []time.Duration{Slice, Slice / 10} {

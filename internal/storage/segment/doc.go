@@ -91,8 +91,16 @@
 //
 // Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
 // durable with one flush of the disk. The flusher groups the logs of a phase. Committers are
-// grouped by tenant, if many of them are busy or a request has many (commit_queue.go). New,
-// rolled and internal logs, large unwritten appends and files on another file system get their own sync.
+// grouped only within a tenant, so that no acknowledgement waits for another tenant's writes
+// (commit_queue.go). These syncs have their own flush:
+//
+//   - The first of a log or a segment, one with over 64 KiB to write, and those of internal logs.
+//   - Those for which a request waits, if it writes to at most maxOwnSyncs partitions and its
+//     tenant has fewer such syncs in progress.
+//   - Those of a partition whose directory is a link to another file system.
+//   - All on a file system that vfs.Journal does not support. It takes any commit in ext4's
+//     fc_info for fast_commit, although older kernels may count commits without it.
+//
 // A failed write takes its log offline, and a failed commit of the journal the whole group.
 //
 // These are the ways to sync 200 files with a small append each, on loop-mounted images on

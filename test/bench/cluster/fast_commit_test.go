@@ -47,7 +47,8 @@ var fastCommitCases = []fastCommitCase{
 }
 
 // BenchmarkFastCommits runs one broker on the modeled store, without and then with
-// cluster.fast.commit.rate. A quiet tenant produces and consumes 50 records a second.
+// cluster.fast.commit.rate. A quiet tenant produces and consumes 50 records of 200 bytes a second,
+// with franz-go and no linger. A round measures 8 s of each case.
 func BenchmarkFastCommits(b *testing.B) {
 	stores := runModeledStores(b)
 	for _, tc := range fastCommitCases {

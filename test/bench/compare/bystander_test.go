@@ -20,6 +20,7 @@ import (
 )
 
 // bystander measures what a quiet tenant waits while others, without a limit, saturate the CPU.
+// Their batches have 200 small records. Without TLS, each tenant is a client ID.
 type bystander struct {
 	name     string
 	busy     []int // connections of each busy tenant, with five requests in flight

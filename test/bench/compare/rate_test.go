@@ -16,6 +16,7 @@ import (
 )
 
 // fixedRate returns a workload that produces mb MB/s to a consumer at the end of the log.
+// The producer is idempotent and lingers for 1 ms.
 func fixedRate(mb int) workload {
 	run := func(ctx context.Context, t *target, length time.Duration) (sample, error) {
 		perSecond := float64(mb) * 1e6 / recordBytes

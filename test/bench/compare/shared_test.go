@@ -20,6 +20,15 @@ import (
 
 // sharedBroker is a broker with many tenants, each of which has a user, quotas, ACLs, a
 // topic and a consumer group. The result is the latency of the light ones.
+//
+//   - A tenant logs in with SCRAM-SHA-512 over TLS. On kaasd it is also a namespace, and Kafka runs
+//     the StandardAuthorizer. Kafka needs an open file for each partition and connection.
+//   - Both brokers get the same quotas for bytes and request time. Byte quotas are at least four
+//     times a tenant's rate, so that both carry the same load.
+//   - All clients are franz-go clients in one process, and the producers are idempotent. Heavy ones
+//     linger for 10 ms. The replaying tenant fetches 1 MiB at a time, which is not in the page cache.
+//   - Latency counts from the intended send time to the consumer's poll, and includes up to 1 ms of
+//     the clients' timers. A lost or repeated record fails the run.
 var sharedBroker = workload{name: "shared-broker", secure: true, authorizer: true}
 
 const (

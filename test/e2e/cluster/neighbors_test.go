@@ -50,6 +50,10 @@ type neighborsPlan struct {
 //   - shop writes small records throughout.
 //   - bi replays its topic after 20% and 80% of the run. Meanwhile, shop reads old records.
 //
+// Each team is a namespace with franz-go clients. In the soak, ads has 16 partitions on each broker,
+// and bi reads 150 MB from as many. shop sends each broker 20 records a second without linger. From 3 s
+// into a replay, three new consumers of shop in turn each read 1,000 records that are not cached.
+//
 // The brokers restart in turn halfway, which also empties their caches for the second replay.
 // At the end, every record of every partition is read back.
 //

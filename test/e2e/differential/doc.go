@@ -14,8 +14,18 @@
 //     topic, producer or group in different states, the comparison drops only that object.
 //  6. A history that differs is shortened by running random subsets of its steps.
 //
+// The test fails if it compares under 90% of the responses. So even out a frequent difference in
+// the history, instead of dropping its objects. Two checks allow more than one value, because the
+// history does not decide it:
+//
+//   - A transaction marker without records may be unchanged or removed, once compaction has run
+//     with delete.retention.ms=0.
+//   - In a cluster, a leader epoch may end anywhere among records that were removed before a
+//     session read them.
+//
 // One of the systems is a namespace. A second one on the same brokers runs other histories with the
-// same names, and no response may contain a prefix or the other tenant's name.
+// same names, and no response may contain a prefix or the other tenant's name. Only the calls that an
+// admin may not make differ from Kafka. The operator repeats those, so that quotas and DENY rules apply.
 //
 // Only whole logs expire or are compacted, because the systems roll segments at different
 // offsets. Quotas are changed and described, but are too high to throttle.
