@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"kaasd/internal/cluster"
@@ -144,71 +143,4 @@ func (r *heldResponse) wait(ctx context.Context) {
 	}
 	r.addHints()
 	s.heldLogs.release(func(log cluster.LogID) bool { return s.leaderHint(log.Topic, log.Partition, errMisdirected) != nil })
-}
-
-// heldLogs keeps the batches of any producer in order behind a held rejection:
-//
-//  1. Batch 1 is rejected during a log's last checkpoint, and its response is held.
-//  2. The producer sends batches 2 to 5.
-//  3. The checkpoint fails, so the log accepts appends again. They would get ahead of batch 1.
-//
-// A connection therefore rejects all batches for the rejected logs of a held response, moving or
-// not, until no response is held and another broker leads them. If a log stays here, a retry cannot be
-// told from a queued batch. The connection is then closed, which discards the queue.
-//
-// It is safe for concurrent use, and has at most one entry for each existing partition.
-type heldLogs struct {
-	mu        sync.Mutex
-	responses int // that are held
-	logs      map[cluster.LogID]bool
-}
-
-func (h *heldLogs) holding() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.responses > 0
-}
-
-// hold adds a response that rejects the logs.
-func (h *heldLogs) hold(logs []cluster.LogID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.responses++
-	if h.logs == nil {
-		h.logs = map[cluster.LogID]bool{}
-	}
-	for _, log := range logs {
-		h.logs[log] = true
-	}
-}
-
-// release removes a response that is about to be sent.
-func (h *heldLogs) release(ledElsewhere func(cluster.LogID) bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.responses--
-	if h.responses > 0 {
-		return
-	}
-	maps.DeleteFunc(h.logs, func(log cluster.LogID, _ bool) bool { return ledElsewhere(log) })
-	if len(h.logs) == 0 {
-		h.logs = nil
-	}
-}
-
-func (h *heldLogs) has(log cluster.LogID) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.logs[log]
-}
-
-// checkHeld returns an error if a batch for a log of this broker may be queued behind a held rejection.
-func (p *produceCall) checkHeld(log cluster.LogID) error {
-	if !p.c.heldLogs.has(log) {
-		return nil
-	}
-	if moving, _ := p.h.Cluster.Moving(log); !moving {
-		p.c.reply.Close = true
-	}
-	return errMisdirected
 }
