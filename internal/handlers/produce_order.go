@@ -16,6 +16,19 @@ import (
 	"kaasd/internal/storage"
 )
 
+// A producer can have several batches in flight. If one is rejected while its partition moves, a later
+// one must not be stored before the retry. A log ensures that by sequence numbers, but only for an
+// idempotent producer that it already knows. Three guards cover other cases:
+//
+//   - rejectedBatches follows an idempotent producer's sequences on one connection. Only it catches
+//     the batch behind a rejection that was sent at once, when the log then becomes available here
+//     without a recent takeover, as that of a new topic does.
+//   - heldLogs blocks a log for one connection, whose rejection waits for a move. Only it catches a
+//     producer without idempotence, which goes on sending during that wait, when the log stays here.
+//   - firstBatchWait (storage/remote/append.go) makes unknown producers start at sequence 0 just after
+//     a takeover. Only it catches a first batch that went to the old leader and a second that goes to
+//     the new one, because no connection sees both.
+
 // rejectedBatches keeps an idempotent producer's batches in order while a log becomes
 // available. A log accepts any first sequence from an unknown producer, so this could
 // happen to pipelined requests:
