@@ -82,7 +82,7 @@ func (b sharedBroker) atRequestLimit() sharedBroker {
 	shop := b.createTenant("shop", "")
 	shop.must("topic create shop.t")
 	b.must("tenant set shop --request 0.001%")
-	awaitText(b.t, shop.background("perf produce --topic shop.t --client-id flood --duration 1m").text, "waiting: the broker throttles this command")
+	awaitText(b.t, shop.background("perf produce --topic shop.t --client-id flood --duration 1m").text, "throttled: the broker throttles this command")
 	return shop
 }
 

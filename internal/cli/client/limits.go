@@ -48,7 +48,7 @@ func (n *throttleNote) OnBrokerThrottle(_ kgo.BrokerMetadata, throttle time.Dura
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if !n.closed {
-			n.notef("waiting: the broker throttles this command, now for %v "+
+			n.notef("throttled: the broker throttles this command, now for %v "+
 				"(on kaasd, kaasd tenant describe and kaasd quota top name the limit)", throttle)
 		}
 	})
