@@ -147,6 +147,8 @@ func (t *topicDescribe) print(d describedTopic) {
 	t.printLine("topic %s: %s", d.Name, strings.Join(facts, ", "))
 	switch total := d.Total; {
 	case total == nil:
+	case total.ExemptBy == stored.ExemptByName:
+		t.printLine("exempt from %s, because its name ends in %s", total, stored.ChangelogSuffix)
 	case total.ExemptBy != "":
 		t.printLine("exempt from %s, because it has %s=%s", total, total.ExemptBy, client.FindConfig(d.Retention, total.ExemptBy).Value)
 	case total.Observed:

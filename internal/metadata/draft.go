@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 )
 
 // Draft is a writable copy of an Image. Its lookups reflect the changes added so far.
@@ -73,6 +74,9 @@ func (d *Draft) put(t *Topic) {
 	t.Settings = d.topicDefaults
 	if len(t.Configs) > 0 {
 		t.Settings = d.topicSettings(t.Configs)
+	}
+	if strings.HasSuffix(t.Name, stored.ChangelogSuffix) {
+		t.Settings.ExemptBy = stored.ExemptByName
 	}
 	if i, ok := d.topicIndex(t.Name); ok {
 		d.partitions -= int(d.topics[i].Partitions)

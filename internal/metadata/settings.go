@@ -21,7 +21,7 @@ type TopicSettings struct {
 	// ahead of the broker's clock, in ms. -1 means no limit.
 	TimestampBefore, TimestampAfter int64
 	CompactOnly                     bool   // cleanup.policy includes compact but not delete
-	ExemptBy                        string // the config that exempts the topic from a total retention, or ""
+	ExemptBy                        string // what exempts the topic from a total retention, or ""
 	Log                             storage.Config
 }
 

@@ -22,16 +22,39 @@ const TotalRetentionSetting = "log.retention.total.bytes"
 // is a TopicTotal as JSON.
 const TopicTotalConfig = ConfigPrefix + "total.retention"
 
+// A topic whose name ends in ChangelogSuffix holds state of Kafka Streams, and is exempt whatever its
+// configs are. Those of a join's changelog look like an ordinary topic's (KAFKA-13345).
+const (
+	ChangelogSuffix = "-changelog"
+	ExemptByName    = "name"
+)
+
 // TopicTotal is the total retention of a topic's tenant or broker.
 type TopicTotal struct {
 	Tenant   string `json:"tenant,omitempty"` // empty for the broker's total
 	Bytes    int64  `json:"bytes"`            // 0 if there is none
 	Observed bool   `json:"observed,omitempty"`
-	ExemptBy string `json:"exempt_by,omitempty"` // the result of ExemptingConfig
+	ExemptBy string `json:"exempt_by,omitempty"` // ExemptByName, or the result of ExemptingConfig
 }
 
 // Covers reports whether the topic counts toward a total.
 func (t TopicTotal) Covers() bool { return t.Bytes > 0 && t.ExemptBy == "" }
+
+// WithConfigs returns t as it is once the topic has another effective cleanup.policy, and other configs
+// of its own. A nil value is not set. Whether the name exempts it stays as the broker has reported.
+func (t TopicTotal) WithConfigs(cleanupPolicy string, configs map[string]*string) TopicTotal {
+	if t.ExemptBy == ExemptByName {
+		return t
+	}
+	own := map[string]string{}
+	for key, value := range configs {
+		if value != nil {
+			own[key] = *value
+		}
+	}
+	t.ExemptBy = ExemptingConfig(cleanupPolicy, own)
+	return t
+}
 
 // String names the total and its size.
 func (t TopicTotal) String() string {
