@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"regexp"
@@ -65,4 +66,12 @@ func TestClientFileWorksWhenItsFirstBrokerIsGone(t *testing.T) {
 	shop.address = others + "," + first
 	shop.must("user remove shop.app --yes")
 	shop.as("app").wantError("topic list", exit.Rejected, "authentication failed")
+}
+
+func init() {
+	totalSites["cluster"] = func(t *testing.T, total int64) sharedBroker {
+		b := newSharedDir(t)
+		b.address = brokertest.StartCluster(t, 3, initialized(t, b.dir)).Broker(1).SASL
+		return b.createTenant("team", fmt.Sprint("--namespace --total-retention ", total))
+	}
 }

@@ -124,7 +124,7 @@ func TestCopyFailsIfATotalRetentionWouldShortenIt(t *testing.T) {
 	s.must("tenant set b --total-retention 16MiB")
 	s.a.createWithMiB("one", 9, "")
 	s.a.createWithMiB("two", 9, "")
-	const refusal = `total_retention of tenant b .* share would be 8\.0 MiB .*--config retention.bytes=-1`
+	const refusal = `total_retention of tenant b .* would delete records .*--config retention.bytes=-1`
 	copyTopics := "topic copy --from-command-config " + s.a.login + " "
 	s.b.wantError(copyTopics+"--all", exit.Failed, refusal)
 	s.b.wantWithout("topic list", "one", "two")

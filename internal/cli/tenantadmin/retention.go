@@ -44,3 +44,45 @@ func sizeNote(t *stored.Tenant, all []client.Topic, isComplete bool) string {
 	}
 	return fmt.Sprintf("note: the topics of tenant %s hold %s: %s", t.Name, tenant.Storage.Format(sum), output.Some(sizes))
 }
+
+// CoveredBytes returns what the topics under a total hold. A tenant's status counts all of them. Without
+// it, the sum has only the topics whose configs the login may describe, and lacks those in unsized.
+func CoveredBytes(ctx context.Context, c *client.Cluster, total stored.TopicTotal) (sum int64, unsized []string, err error) {
+	if status := retentionStatus(ctx, c, total.Tenant); status != nil {
+		return status.Used, nil, nil
+	}
+	topics, err := c.TopicsWithSizes(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	totals, err := c.TopicTotals(ctx, names...)
+	for _, t := range topics {
+		switch other := totals[t.Name]; {
+		case other == nil || other.Tenant != total.Tenant || !other.Covers():
+		case t.Size == nil:
+			unsized = append(unsized, t.Name)
+		default:
+			sum += *t.Size
+		}
+	}
+	return sum, unsized, err
+}
+
+// retentionStatus returns nil unless every broker reports its part of a tenant's total.
+func retentionStatus(ctx context.Context, c *client.Cluster, tenant string) (sum *stored.RetentionStatus) {
+	if tenant == "" {
+		return nil
+	}
+	parts, _ := BrokerStatuses(ctx, c, tenant)
+	for _, part := range parts {
+		if part.Err != nil || part.TotalRetention == nil {
+			return nil
+		}
+		sum = sum.Plus(part.TotalRetention)
+	}
+	return sum
+}

@@ -64,9 +64,9 @@ type Topic struct {
 	keptMore        bool // that unfinished run gave it a longer retention than its source has
 	queue           bool // a share group has a position in the source
 	sourceCleanup   cleanup
-	previousCleanup cleanup            // of the target, before the run
-	targetCleanup   cleanup            // after the run
-	total           *stored.TopicTotal // that can delete from the target after the run, or nil
+	previousCleanup cleanup           // of the target, before the run
+	targetCleanup   cleanup           // after the run
+	values          map[string]string // of the target's configs after the run, including inherited ones
 }
 
 func (t *Topic) request() client.Topic {

@@ -50,9 +50,6 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 	if err := c.rejectedConfigs(); err != nil {
 		return nil, err
 	}
-	if err := c.checkTotalRetention(ctx); err != nil {
-		return nil, err
-	}
 	if err := c.planGroups(ctx, groups); err != nil {
 		return nil, err
 	}
@@ -60,6 +57,9 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 		return nil, err
 	}
 	if err := c.checkShortenedRetention(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.checkTotalRetention(ctx); err != nil {
 		return nil, err
 	}
 	c.noteMissing()
@@ -163,9 +163,7 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 		return cmp.Or(client.FindConfig(d.Configs, key).Value, defaults[key]) // a backup lacks its broker's defaults
 	})
 	c.markLongerRetention(t)
-	if err := c.findTotal(ctx, t, configs); err != nil {
-		return err
-	}
+	t.values = configs
 	return c.checkRetention(ctx, t)
 }
 

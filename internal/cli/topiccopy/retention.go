@@ -96,7 +96,7 @@ func (c *Copy) checkRetention(ctx context.Context, t *Topic) error {
 		}
 		if bySize && size == 0 {
 			var err error
-			size, err = c.readSize(ctx, &checked)
+			size, err = readSize(ctx, c.Source, &checked, unlimited)
 			if err != nil {
 				return err
 			}
@@ -121,14 +121,20 @@ func (c *Copy) checkRetention(ctx context.Context, t *Topic) error {
 	return nil
 }
 
-// readSize reads a partition of the source to learn the size of its batches.
-func (c *Copy) readSize(ctx context.Context, p *client.Partition) (size int64, err error) {
-	err = c.Source.Read(ctx, p, p.Start, false, func(b record.Batch) error {
+// readSize reads a partition to learn the size of its batches. It stops once that exceeds limit.
+func readSize(ctx context.Context, s Source, p *client.Partition, limit int64) (size int64, err error) {
+	err = s.Read(ctx, p, p.Start, false, func(b record.Batch) error {
 		if b.NextOffset() > p.Start {
 			size += b.Size()
 		}
+		if size > limit {
+			return errEnough
+		}
 		return nil
 	})
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
 	return size, err
 }
 

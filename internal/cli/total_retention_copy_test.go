@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/cli/exit"
+)
+
+// totalSites start a broker with a total, and return a login for the topics shop.* under it.
+var totalSites = map[string]func(t *testing.T, total int64) sharedBroker{
+	"tenant without sizes": func(t *testing.T, total int64) sharedBroker {
+		return startShared(t, onDisk(t)).createTenant("shop", fmt.Sprint("--total-retention ", total))
+	},
+	"broker": startWithTotal,
+	"broker without sizes": func(t *testing.T, total int64) sharedBroker {
+		b := startWithTotal(t, total)
+		b.must("acl add --user app --operation all --topic shop. --prefix")
+		return b.addUser("app")
+	},
+}
+
+func onDisk(t *testing.T) func(*broker.Config) {
+	dir := t.TempDir()
+	return func(c *broker.Config) { c.DataDir = dir }
+}
+
+func startWithTotal(t *testing.T, total int64) sharedBroker {
+	return startShared(t, onDisk(t), func(c *broker.Config) { c.Storage.TotalRetention = total })
+}
+
+// underEachTotal runs a test under each kind of total, with room for a little less than 200 records of addRecords.
+func underEachTotal(t *testing.T, test func(b sharedBroker)) {
+	for name, start := range totalSites {
+		t.Run(name, func(t *testing.T) { test(start(t, 20_000_000)) })
+	}
+}
+
+// addRecords writes distinct records of 100 kB, to one partition after the other.
+func (b sharedBroker) addRecords(topic string, n int) {
+	b.t.Helper()
+	c := b.connect(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	var records []*kgo.Record
+	for i := range n {
+		records = append(records, &kgo.Record{Topic: topic, Key: fmt.Append(nil, i, n), Value: make([]byte, 100_000)})
+	}
+	b.check(c.ProduceSync(b.t.Context(), records...).FirstErr())
+}
+
+func (b sharedBroker) wantRecordCount(topic string, want int64) {
+	b.t.Helper()
+	partitions, err := b.connect().SelectPartitions(b.t.Context(), topic, nil)
+	b.check(err)
+	if got := countOffsets(partitions); got != want {
+		b.t.Errorf("topic %s: got %d records, want %d", topic, got, want)
+	}
+}
+
+func TestRestoreDoesNotShortenTheTopicBesideIt(t *testing.T) {
+	source := startCopySite(t)
+	source.must("topic create orders")
+	source.addRecords("orders", 90)
+	restore := "topic copy orders --from-backup " + source.backup(source.data) + " --to shop.old-orders"
+	underEachTotal(t, func(b sharedBroker) {
+		b.must("topic create shop.orders --partitions 3")
+		b.addRecords("shop.orders", 100)
+		b.must(restore + " --dry-run")
+		b.addRecords("shop.orders", 80)
+		b.wantError(restore, exit.Failed, `\(19\.1 MiB\) would delete .* hold 17\.2 MiB, and the copy adds at least 8\.6 MiB`)
+		b.wantWithout("topic list", "old-orders")
+		b.must(restore + "-changelog --dry-run")
+		b.must(restore + " --allow-expired --dry-run")
+		b.must(restore + " --config retention.bytes=-1")
+		b.wantRecordCount("shop.orders", 180)
+		b.wantRecordCount("shop.old-orders", 90)
+	})
+}
+
+func TestRepeatedCopyCountsWhatItsTargetHoldsOnce(t *testing.T) {
+	t.Parallel()
+	underEachTotal(t, func(b sharedBroker) {
+		source := startShared(b.t, onDisk(b.t))
+		source.must("topic create shop.t")
+		command := "topic copy shop.t --keep-offsets --from-command-config " + source.login + " --from-bootstrap " + source.address
+		for _, n := range []int{150, 30} {
+			source.addRecords("shop.t", n)
+			b.must(command)
+		}
+		source.addRecords("shop.t", 40)
+		b.wantError(command, exit.Failed, `hold 17\.2 MiB`)
+		b.must(command + " --config retention.bytes=-1")
+
+		source.must("topic trim shop.t --to 200 --yes")
+		source.addRecords("shop.t", 10)
+		b.wantError(command, exit.Failed, `hold 21\.0 MiB, .*keep them with --config retention.bytes=-1`)
+		b.want("topic describe shop.t", "exempt from")
+		b.wantRecordCount("shop.t", 220)
+		b.must(command + " --to shop.rest") // the trimmed records still take space in the source
+	})
+}
+
+func TestCopyThatExemptsOneTopicMakesRoomUnderTheTotal(t *testing.T) {
+	s := startCopySite(t)
+	s.must("tenant set b --total-retention 16MiB")
+	command := "topic copy --all --from-command-config " + s.a.login
+	s.a.createWithMiB("one", 9, "")
+	s.b.must(command)
+	s.b.must(command)
+	s.a.createWithMiB("two", 9, "")
+	s.b.wantError(command, exit.Failed, `hold 9\.0 MiB`)
+	s.a.must("topic alter one --config retention.ms=-1 --yes")
+	s.b.must(command)
+}
+
+func TestCopyUnderATotalWithTopicsThatTheLoginCannotRead(t *testing.T) {
+	s := startCopySite(t)
+	s.must("tenant set b --total-retention 16MiB --restricted b.app")
+	s.a.createWithMiB("t", 9, "")
+	s.b.createWithMiB("secret", 9, "")
+	command := "topic copy t --dry-run --from-command-config " + s.a.login
+	s.b.must("acl add --user b.app --operation all --topic t")
+	s.addUser("b.app").wantError(command, exit.Failed, `hold 9\.0 MiB`)
+
+	b := startWithTotal(t, 16<<20)
+	b.createWithMiB("secret", 1, "")
+	b.must("acl add --user app --operation all --topic t")
+	b.must("acl add --user app --operation describe,describe-configs --topic secret")
+	b.addUser("app").want(command, "warning: topic secret counts toward .* may not learn its size")
+}
+
+func TestChangelogIsExemptFromATotalByItsName(t *testing.T) {
+	t.Parallel()
+	underEachTotal(t, func(b sharedBroker) {
+		b.must("topic create shop.join-changelog")
+		b.want("topic describe shop.join-changelog", "exempt from .*, because its name ends in -changelog")
+		b.must("topic alter shop.join-changelog --config retention.ms=1d --yes")
+		b.want("topic describe shop.join-changelog -o json", `"exempt_by":"name"`)
+		b.must("topic create shop.join-changelogs --config retention.ms=1d")
+		b.want("topic describe shop.join-changelogs", "counts toward")
+	})
+}
