@@ -46,6 +46,9 @@ func DescribeSession(of server.Session) SessionInfo {
 	return info
 }
 
+// NamedSoftware reports whether the client has named its software in ApiVersions.
+func (s *session) NamedSoftware() bool { return s.activity.SoftwareName != "" }
+
 func (a *sessionActivity) setSoftware(name, version string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

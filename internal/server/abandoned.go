@@ -19,6 +19,9 @@ import (
 //  2. If another request follows, the FIN can be behind that one too. Reading on would hold memory through the
 //     next mute. Instead, the connection sends the first byte of the response early, which is 0 for any
 //     size below 16 MiB. A closed socket answers with a reset, and an open one with an acknowledgement.
+//
+// Only a client that has named its software gets that byte. KafkaJS never does, and keeps its input buffer
+// across reconnects. If its connection ended after the byte, it would misread the next size and crash.
 const (
 	// longWait is below the timeouts of clients. After a shorter wait, a client that has left did not give
 	// up but exited, and its request is served.
@@ -95,6 +98,9 @@ func (c *conn) clientLeft() bool {
 	}
 	if c.awaitHangup() {
 		return true
+	}
+	if !(*c.session.Load()).NamedSoftware() {
+		return false
 	}
 	// Pipelined responses must go first, and cause the reset themselves.
 	if c.drained() || c.sentFirstByte || c.pipeline.pending() {

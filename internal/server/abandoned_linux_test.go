@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"testing"
@@ -136,5 +137,24 @@ func TestRequestThatHasNotWaitedLongOutlivesItsClient(t *testing.T) {
 		c.Close()
 		close(hasLeft)
 		s.expect(t, "mute", produceKey+"a")
+	}
+}
+
+// KafkaJS crashes if a connection ends inside a response.
+func TestOnlyNamedClientGetsAnEarlyByte(t *testing.T) {
+	t.Parallel()
+	for nameless, want := range map[bool]int{true: 0, false: 1} {
+		s := startOneWay(t, false, func(_ *Options, s *oneWayServer) {
+			s.handler.nameless = nameless
+			s.handler.admitMute = func() Mute { return s.mute }
+			s.handler.serve = func(context.Context, *Request) (Response, error) { return Response{Close: true}, nil }
+		})
+		c, _ := s.connect()
+		c.send(slices.Concat(padded(produceKey+"a", 2000), padded(produceKey+"b", 2000)))
+		s.awaitMute(t)
+		s.unmuteAfterLongWait()
+		if got, _ := io.ReadAll(c); len(got) != want {
+			t.Errorf("nameless %t: got %d bytes before the close, want %d", nameless, len(got), want)
+		}
 	}
 }

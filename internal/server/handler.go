@@ -48,6 +48,9 @@ type Session interface {
 	// during the last Mute. The request may not have been admitted.
 	Abandoned()
 
+	// NamedSoftware reports whether the client has named its software in ApiVersions.
+	NamedSoftware() bool
+
 	// Serve handles one request. r is valid until Serve returns, and r.Frame until the
 	// response is written or the frame is dropped. An error closes the connection
 	// without a response.

@@ -57,6 +57,7 @@ type handler struct {
 	unauthenticated func() bool // negated result of Established
 	sent            func(work time.Duration)
 	name            func() string // result of Name
+	nameless        bool          // negated result of NamedSoftware
 
 	connected, ended, abandoned atomic.Int32
 }
@@ -108,6 +109,7 @@ func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
 func (s *session) BeginWait(turns.Cause) func() { return func() {} }
 func (s *session) LoginTimedOut()               {}
 func (s *session) Abandoned()                   { s.handler.abandoned.Add(1) }
+func (s *session) NamedSoftware() bool          { return !s.handler.nameless }
 func (s *session) End()                         { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.

@@ -46,6 +46,7 @@ func TestLimitIsNotSpentOnProducersThatHaveLeft(t *testing.T) {
 				muted.mustProduce("logs", batch(5000))
 			}
 			held, pipelining, withoutAcks := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
+			pipelining.flexibleVersions() // names its software
 			if tt.laterTopic {
 				for _, p := range []*rawClient{held, pipelining, withoutAcks} {
 					p.mustProduce("free", batch(1))
