@@ -2,31 +2,39 @@ package handlers
 
 import (
 	"time"
-	"weak"
 
 	"kaasd/internal/quota"
-	"kaasd/internal/tenant"
+	"kaasd/internal/server"
 )
 
-// lastWait is what most recently delayed a connection's requests.
-type lastWait struct {
-	cause tenant.WaitCause
-	// An idle session must not retain a mute. Its queue does, for as long as it has a turn to pass.
-	mute weak.Pointer[quota.Mute]
+// holdProduce is pauseMembers for a Produce request that is its connection's first under a limit.
+//
+// A producer with acks=0 may still have an earlier request on a connection that it has closed. That one
+// will be stored, so this one must not overtake it.
+func (s *session) holdProduce(m *quota.Mute, oneWay bool) server.Mute {
+	s.joinMute = m
+	if !oneWay {
+		m.AllowOvertaking()
+	}
+	return s.pauseMembers(m)
 }
+
+// Overtaken reports whether a limit has released a newer connection while it held the current request.
+func (s *session) Overtaken() bool { return s.joinMute != nil && s.joinMute.Overtaken() }
 
 // Abandoned counts a Produce request that is discarded because its client left during a wait.
 // The next connection that the same limit holds gets its turn.
 func (s *session) Abandoned() {
-	if m := s.lastWait.mute.Value(); m != nil {
-		m.PassTurn()
+	if s.joinMute != nil {
+		s.joinMute.PassTurn(time.Now())
+		s.joinMute = nil // the requests behind this one had no turn
 	}
 	h := s.holding.Load()
 	if h == nil { // it is the connection's first request
 		h = s.h.Tenants.Open(s.ownerWith(s.admission.clientID))
 		defer h.Close()
 	}
-	h.CountAbandoned(s.lastWait.cause)
+	h.CountAbandoned(s.lastWait)
 }
 
 // checkAbandoned follows a wait of a Produce request that has been read. If the client has left, it

@@ -74,3 +74,35 @@ func TestRequestAbandonedAtTheDiskLeavesTheBacklog(t *testing.T) {
 		t.Errorf("got %d open requests, want none", open)
 	}
 }
+
+func TestOnlyRequestsWithAcknowledgementsOvertake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+		topic := r.topic("orders", 1).ID
+		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}})
+		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
+		hold := func(acks int16) (server.Session, server.Mute) {
+			for {
+				p := r.connect(plainListener)
+				frame := p.frame(kafka.KeyProduce, 13, produceTo("", topic, 0, acks, batch("a")))
+				if m, _ := p.session.Admit(len(frame), head(frame)); m != nil {
+					return p.session, m
+				}
+			}
+		}
+		leaving, first := hold(1)
+		older, second := hold(1)
+		newer, third := hold(-1)
+		_, withoutAcks := hold(0)
+		time.Sleep(2 * time.Second)
+		first.Done()
+		leaving.Abandoned()
+		if withoutAcks.Remaining(time.Now()) <= 0 || third.Remaining(time.Now()) > 0 {
+			t.Error("want only the request with acks=all to overtake")
+		}
+		second.Done()
+		if !older.Overtaken() || newer.Overtaken() {
+			t.Error("want only the older request to be overtaken")
+		}
+	})
+}

@@ -3,7 +3,6 @@ package handlers
 import (
 	"slices"
 	"time"
-	"weak"
 
 	"kaasd/internal/group"
 	"kaasd/internal/quota"
@@ -39,7 +38,7 @@ func (s *session) trackMember(group, member string) {
 // paused while it lasts. The broker does not read their heartbeats during that time.
 // The mute becomes the connection's last wait.
 func (s *session) pauseMembers(m *quota.Mute) server.Mute {
-	s.lastWait = lastWait{cause: m.WaitCause(), mute: weak.Make(m)}
+	s.lastWait = m.WaitCause()
 	if len(s.members)+len(s.shareSessions) == 0 {
 		return m
 	}

@@ -34,10 +34,13 @@ func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 	}
 	admitted := s.admitToAllowance(key, version, size, head)
 	if !admitted && s.Established() {
-		if mute := s.admitToQuotas(key, version, size, head); mute != nil {
-			return s.pauseMembers(mute), nil // a nil *Mute is not a nil Mute
-		}
-		if key == kafka.KeyProduce {
+		mute := s.admitToQuotas(key, version, size, head)
+		switch {
+		case mute != nil && key == kafka.KeyProduce:
+			return s.holdProduce(mute, s.OneWay(head)), nil
+		case mute != nil:
+			return s.pauseMembers(mute), nil
+		case key == kafka.KeyProduce:
 			return s.admitToStore(size), nil
 		}
 	}
@@ -111,7 +114,10 @@ func (s *session) newCall(ctx context.Context, header codec.RequestHeader, r *se
 
 // clearCall keeps an idle connection from retaining an old metadata image or old quota
 // state.
-func (s *session) clearCall() { s.call = call{} }
+func (s *session) clearCall() {
+	s.call = call{}
+	s.joinMute = nil
+}
 
 // dispatch checks the SASL state, runs the handler and recovers from its panics.
 func (s *session) dispatch(c *call, body []byte) (result server.Response, err error) {

@@ -45,10 +45,10 @@ func (s *session) admitToStore(size int) server.Mute {
 	}
 	s.heldSince = time.Now()
 	cause := turns.ForDisk
-	s.lastWait = lastWait{cause: tenant.ForDisk}
+	s.lastWait = tenant.ForDisk
 	if s.h.clustered() {
 		cause = turns.ForUploads
-		s.lastWait.cause = tenant.ForUploads
+		s.lastWait = tenant.ForUploads
 	}
 	mute := &storeMute{turn: turn, start: s.heldSince, stopWatch: stop, endWait: s.BeginWait(cause)}
 	// The length of the wait is unknown, and usually far below maxHold.

@@ -67,7 +67,7 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 	defer pauses.resume()
 	ctx, cancel := context.WithDeadline(c.ctx, start.Add(uploadTimeout(req.TimeoutMs)))
 	defer cancel()
-	c.lastWait = lastWait{cause: tenant.ForUploads}
+	c.lastWait = tenant.ForUploads
 	err := c.h.RemoteStore.WaitForCapacity(ctx)
 	c.checkAbandoned(c.now)
 	if err := cmp.Or(context.Cause(c.ctx), err); err != nil {

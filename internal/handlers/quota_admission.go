@@ -103,7 +103,7 @@ func (c *call) admitToTopics(req *message.ProduceRequest) error {
 	for i := range req.TopicData {
 		topic := &req.TopicData[i]
 		if m := c.joinTopic(client, c.image, topic.Name, topic.TopicID, recordBytes(topic)); m != nil {
-			if err := c.awaitMute(c.pauseMembers(m)); err != nil {
+			if err := c.awaitMute(c.holdProduce(m, req.Acks == 0)); err != nil {
 				return fmt.Errorf("wait for the rule of a topic: %w", err)
 			}
 		}

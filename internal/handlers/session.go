@@ -53,8 +53,9 @@ type session struct {
 	rejected   rejectedBatches
 	heldLogs   heldLogs
 	moveWaits  moveWaits
-	lastWait   lastWait
-	heldSince  time.Time // when backpressure began to delay the next request, if it did
+	lastWait   tenant.WaitCause // what most recently delayed a request
+	joinMute   *quota.Mute      // has held the current Produce request; see holdProduce
+	heldSince  time.Time        // when backpressure began to delay the next request, if it did
 
 	flow        turns.Flow // for Backlog.AdmitProduce
 	backlogDone func()     // from Backlog.AdmitProduce, until it is called

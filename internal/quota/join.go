@@ -15,8 +15,8 @@ import (
 // and returns nil if the connection may proceed.
 //
 // A held connection waits for the debt that exists when it arrives. Held
-// connections are released one by one, in order, at the bucket's rate. For
-// Request they do not queue, because that throttle is capped at one window;
+// connections are released one by one, in order, at the bucket's rate; but see
+// Mute.AllowOvertaking. For Request they do not queue, because that throttle is capped at one window;
 // but see JoinPoolWork.
 // A pool or topic rule does not hold a request that fits into an equal part of it.
 // A produce quota does not hold a small one.
@@ -104,6 +104,7 @@ func LongerMute(a, b *Mute, now time.Time) *Mute {
 	case a.Remaining(now) < b.Remaining(now):
 		a, b = b, a
 	}
+	a.state.Replace(&b.state)
 	b.Done()
 	return a
 }

@@ -31,12 +31,12 @@ func TestOnlyTheLastReleasedConnectionPassesItsTurn(t *testing.T) {
 	held[0].Done()
 	<-held[1].Changed()
 	expect(1, 500*time.Millisecond)
-	held[0].PassTurn()
+	held[0].PassTurn(now)
 	if len(held[1].Changed()) == 0 {
 		t.Error("the next connection was not woken")
 	}
 	expect(1, 0)
-	held[0].PassTurn()
+	held[0].PassTurn(now)
 	expect(2, 500*time.Millisecond)
 }
 

@@ -62,7 +62,13 @@ func (m *Mute) Done() {
 }
 
 // PassTurn reports that the request for which Join held the connection is discarded. It may follow Done.
-func (m *Mute) PassTurn() { m.state.PassTurn() }
+func (m *Mute) PassTurn(now time.Time) { m.state.PassTurn(now) }
+
+// AllowOvertaking lets a connection that Join holds use the rate that abandoned requests leave unused.
+func (m *Mute) AllowOvertaking() { m.state.AllowOvertaking() }
+
+// Overtaken reports whether a newer connection was released first. It may follow Done.
+func (m *Mute) Overtaken() bool { return m.state.Overtaken() }
 
 // WaitCause returns the kind of limit that mutes the connection.
 func (m *Mute) WaitCause() holdings.WaitCause {

@@ -27,8 +27,9 @@ const (
 	// up but exited, and its request is served.
 	longWait = time.Second
 
-	minHangupDelay = 2 * time.Millisecond // lets a proxy pass a disconnect on
-	maxHangupDelay = 50 * time.Millisecond
+	minHangupDelay  = 2 * time.Millisecond // lets a proxy pass a disconnect on
+	maxHangupDelay  = 50 * time.Millisecond
+	maxDistantDelay = time.Second // bounds the waits that must cover a round trip
 )
 
 // inputWait says how long mutes have delayed a connection's unread input.
@@ -113,7 +114,8 @@ func (c *conn) clientLeft() bool {
 		return true
 	}
 	// On a busy link, the answer queues behind the client's data.
-	for due := time.Now().Add(maxHangupDelay); c.awaitsAck() && !c.peerGone() && time.Now().Before(due); {
+	due := time.Now().Add(min(maxHangupDelay+2*c.roundTrip(), maxDistantDelay))
+	for c.awaitsAck() && !c.peerGone() && time.Now().Before(due) {
 		time.Sleep(minHangupDelay)
 	}
 	return c.awaitHangup()
@@ -121,11 +123,21 @@ func (c *conn) clientLeft() bool {
 
 // awaitHangup is peerGone that allows for packets in transit.
 func (c *conn) awaitHangup() bool {
-	if c.peerGone() {
-		return true
+	delay := hangupDelay(c.roundTrip(), (*c.session.Load()).Overtaken())
+	for ; delay > 0 && !c.peerGone(); delay -= maxHangupDelay {
+		time.Sleep(min(delay, maxHangupDelay))
 	}
-	time.Sleep(min(minHangupDelay+2*c.roundTrip(), maxHangupDelay))
 	return c.peerGone()
+}
+
+// hangupDelay returns how long a request waits for a FIN. One that was overtaken waits longer: the newer
+// connection may have been its own client's, so its records would be stored after later ones.
+func hangupDelay(roundTrip time.Duration, overtaken bool) time.Duration {
+	limit := maxHangupDelay
+	if overtaken {
+		limit = maxDistantDelay
+	}
+	return min(minHangupDelay+2*roundTrip, limit)
 }
 
 // firstByte is the start of the size of a response that is not yet known.

@@ -158,3 +158,14 @@ func TestOnlyNamedClientGetsAnEarlyByte(t *testing.T) {
 		}
 	}
 }
+
+func TestOvertakenRequestWaitsTwoRoundTripsForAHangup(t *testing.T) {
+	const ms = time.Millisecond
+	for roundTrip, want := range map[time.Duration][2]time.Duration{
+		0: {2 * ms, 2 * ms}, 150 * ms: {50 * ms, 302 * ms}, 600 * ms: {50 * ms, time.Second},
+	} {
+		if got := [2]time.Duration{hangupDelay(roundTrip, false), hangupDelay(roundTrip, true)}; got != want {
+			t.Errorf("round trip of %v: got %v in turn and overtaken, want %v", roundTrip, got, want)
+		}
+	}
+}

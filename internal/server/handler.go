@@ -48,6 +48,9 @@ type Session interface {
 	// during the last Mute. The request may not have been admitted.
 	Abandoned()
 
+	// Overtaken reports whether a newer connection was served first, while a Mute held the current request.
+	Overtaken() bool
+
 	// NamedSoftware reports whether the client has named its software in ApiVersions.
 	NamedSoftware() bool
 
@@ -108,7 +111,7 @@ func (r *Request) PeerGone() bool { return r.peerGone != nil && r.peerGone() }
 
 // AbandonedAfter reports whether the client of a Produce request has left during a wait of the
 // handler. If so, the request's context is canceled. A one-way request is never abandoned. After a
-// long wait, the call can block for 150 ms.
+// long wait, the call can block for several round trips, and at most 3 s.
 func (r *Request) AbandonedAfter(wait time.Duration) bool {
 	return r.abandonedAfter != nil && r.abandonedAfter(wait)
 }

@@ -110,6 +110,7 @@ func (s *session) BeginWait(turns.Cause) func() { return func() {} }
 func (s *session) LoginTimedOut()               {}
 func (s *session) Abandoned()                   { s.handler.abandoned.Add(1) }
 func (s *session) NamedSoftware() bool          { return !s.handler.nameless }
+func (s *session) Overtaken() bool              { return false }
 func (s *session) End()                         { s.handler.ended.Add(1) }
 
 // echo responds with the request's frame.

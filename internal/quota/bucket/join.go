@@ -3,6 +3,7 @@ package bucket
 import (
 	"container/list"
 	"sync"
+	"time"
 )
 
 // MaxJoin is the number of new connections served during one debt before
@@ -30,7 +31,7 @@ func (b *Bucket) Join(size int, spareSmall bool, maxWait, at int64, start func(T
 	}
 	m := start(Throttle{bucket: b, limit: lim, paidAt: at + min(max(debt, 0), maxWait), at: at})
 	if maxWait == MaxDebt {
-		queues.push(m, b.SizeOrAverage(size))
+		queues.push(m, b.SizeOrAverage(size), at)
 	}
 }
 
@@ -58,6 +59,11 @@ type holdQueue struct {
 	released     *Mute // of the previous connection
 	releasedAt   int64 // ticks: when it was released
 	releasedSize int   // of its request; 0 before the first release
+
+	// See join_overtake.go.
+	arrivals        uint64 // numbers the connections
+	newestOvertaker uint64
+	overtakesPaidAt int64 // ticks
 }
 
 // holdEntry is a connection's place in a holdQueue.
@@ -68,6 +74,13 @@ type holdEntry struct {
 	// perUnit is that of the highest rate since it arrived. As with any mute,
 	// lowering the quota does not extend the wait.
 	perUnit float64
+
+	// See join_overtake.go. holdQueues.mu guards these.
+	number      uint64
+	since       int64 // ticks
+	mayOvertake bool
+	notBefore   int64 // ticks: when the debts of its other limits are paid
+	overtakes   bool  // it is released when its connection next asks
 }
 
 func (e *holdEntry) cost(size int) int64 {
@@ -75,7 +88,7 @@ func (e *holdEntry) cost(size int) int64 {
 }
 
 // push queues m. The caller holds mu.
-func (h *holdQueues) push(m *Mute, size int) {
+func (h *holdQueues) push(m *Mute, size int, now int64) {
 	q := h.byBucket[m.bucket]
 	if q == nil {
 		q = &holdQueue{}
@@ -83,6 +96,9 @@ func (h *holdQueues) push(m *Mute, size int) {
 	}
 	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize, perUnit: m.limit.perUnit}
 	q.size += size
+	q.arrivals++
+	m.held.number = q.arrivals
+	m.held.since = now
 }
 
 // remaining returns how many ticks m still waits. A result of 0 or less counts
@@ -92,6 +108,11 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	q, wait := h.byBucket[m.bucket], m.until-now
+	if m.held.overtakes {
+		m.until = min(m.until, now)
+		h.removeLocked(m)
+		return 0
+	}
 	if q.mutes.Front() != m.held.element {
 		return max(wait+m.held.cost(m.held.ahead), Second)
 	}
@@ -114,16 +135,23 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	return wait
 }
 
-// PassTurn reports that the request for which Join held the connection will not be charged, so the
-// next one need not leave a gap for it. It may follow Done, and has no effect on other mutes.
-func (m *Mute) PassTurn() {
+// PassTurn reports that the request for which Join held the connection will not be charged. The next
+// one need not leave a gap for it, and others may overtake. It may follow Done.
+func (m *Mute) PassTurn(now time.Time) {
 	h := &m.bucket.meter.holds
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if q := h.byBucket[m.bucket]; q != nil && q.released == m {
+	q := h.byBucket[m.bucket]
+	if q == nil {
+		return
+	}
+	if q.released == m {
 		q.releasedSize = 0
 		q.mutes.Front().Value.(*Mute).wake()
 	}
+	at := m.bucket.meter.clock.Ticks(now)
+	q.releaseOverdue(m.bucket, at)
+	q.releaseNewest(m.bucket, at)
 }
 
 func (h *holdQueues) remove(m *Mute) {
@@ -136,6 +164,7 @@ func (h *holdQueues) removeLocked(m *Mute) {
 	q := h.byBucket[m.bucket]
 	q.mutes.Remove(m.held.element)
 	q.size -= m.held.size
+	m.overtaken = m.held.number < q.newestOvertaker
 	m.held = nil
 	if head := q.mutes.Front(); head != nil {
 		head.Value.(*Mute).wake()

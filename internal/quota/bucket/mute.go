@@ -23,6 +23,8 @@ type Mute struct {
 	changed chan struct{} // buffered; see Changed
 	held    *holdEntry    // non-nil while it is queued by Join
 	index   int32         // in muteSet.all, guarded by its mu
+
+	overtaken bool // set when it leaves the queue of Join
 }
 
 // Start begins a mute for t. The caller must call Done.
