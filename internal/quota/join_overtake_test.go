@@ -109,7 +109,6 @@ func TestDistantImpatientFleetGetsItsRate(t *testing.T) {
 		patient := s.startImpatient(1, 100_000, 30*time.Second, 450*time.Millisecond)
 		time.Sleep(time.Minute)
 		rates, sum := s.rates(10*time.Minute, fleet, patient)
-		s.Log(rates)
 		s.within(1, "rate", sum, 200e3)
 		if want := 100_000.0 / 30; rates[1] < want {
 			s.Errorf("the patient producer got %.0f B/s, want at least %.0f", rates[1], want)

@@ -58,8 +58,8 @@ type conn struct {
 	unreadAtAbort atomic.Bool                   // the socket had input when abort closed it
 	abortQueued   bool                          // queued for disconnect; owned by the monitor
 	pool          atomic.Pointer[mempool.Pool]  // pool of the latest reservation
-	readProgress  atomic.Int64                  // Unix ns of the last progress on a frame that holds memory, or 0
-	writeProgress atomic.Int64                  // the same for the response to such a frame
+	writeProgress atomic.Int64                  // Unix ns of the last progress on a response that holds memory, or 0
+	arrival       arrival                       // of the large frame that is being read
 
 	unsent atomic.Int32 // coalesced responses in the send buffer
 	reset  earlyReset
@@ -206,6 +206,7 @@ func (c *conn) endSession(session Session) {
 
 func (c *conn) logClose(reason error) {
 	var frameErr *frameError
+	var slowErr *slowRequestError
 	var handshakeErr *handshakeError
 	var connectErr *connectError
 	switch {
@@ -215,6 +216,10 @@ func (c *conn) logClose(reason error) {
 		c.server.logLimited(zap.InfoLevel, "TLS handshake failed", c.host, c.fields(reason)...)
 	case errors.As(reason, &connectErr):
 		c.server.logLimited(zap.WarnLevel, "connection rejected", c.host, c.fields(reason)...)
+	case errors.As(reason, &slowErr):
+		c.acceptor.metrics.badFrames.Inc()
+		fields := append(c.fields(reason), zap.String("user", (*c.session.Load()).Name()), zap.Int("bytes_per_second", slowErr.rate()))
+		c.server.logLimited(zap.InfoLevel, "slow or stalled client, connection closed", c.host, fields...)
 	case errors.As(reason, &frameErr):
 		c.acceptor.metrics.badFrames.Inc()
 		c.server.logLimited(zap.InfoLevel, "invalid request frame, connection closed", c.host, c.fields(reason)...)

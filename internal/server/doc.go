@@ -63,8 +63,8 @@
 //
 //	between requests                      Options.IdleTimeout
 //	handshake and authentication          Options.LoginTimeout after accept
-//	frame up to 4 KiB; head of any frame  10 s
-//	rest of a larger frame                160 KiB per 10 s
+//	frame up to 4 KiB; head of any frame  30 s; before authentication, 10 s
+//	rest of a larger frame                a byte per 30 s; before authentication, 160 KiB per 10 s
 //	response                              Options.WriteTimeout without progress
 //
 // Socket deadlines are set lazily, so a request costs no timer update. One that

@@ -36,6 +36,8 @@ func (c *conn) newFrame(session Session, head []byte) *frame {
 	}
 	if f.pool == c.server.pools.produce {
 		f.arena = c.server.pools.arena
+		// A fleet can have a user or an address for each device.
+		f.reservation.Owner.Tenant = session.Tenant().Pool
 	}
 	owner := &f.reservation.Owner
 	if owner.Name = session.Name(); owner.Name == "" {
@@ -124,7 +126,6 @@ func (c *conn) reserveTotal(f *frame, want int64) error {
 		return nil
 	}
 	c.push()
-	c.readProgress.Store(0)
 	c.paused.Store(true)
 	defer c.paused.Store(false)
 	if c.oneWay {

@@ -78,8 +78,8 @@ type Session interface {
 	// client's address is used.
 	Name() string
 
-	// Tenant identifies the connections that share one part of the CPU. It is called after
-	// each request, and is zero until the client is known.
+	// Tenant identifies the connections that share one part of the CPU. Those of one pool also
+	// share the memory for Produce. It is zero until the client is known.
 	Tenant() turns.Tenant
 
 	// Observer is told when the connection waits for a turn on the CPU.

@@ -20,6 +20,9 @@ import (
 // finishTime is how long a shutdown reads from a client that keeps its connection open.
 const finishTime = 2 * time.Second
 
+// seekTimeout bounds the search for the next one-way request.
+const seekTimeout = 10 * time.Second
+
 var errTooManyLeftOver = errors.New("a quarter of the connections belong to disconnected clients with unserved requests")
 
 // requestContext returns the context of the current request. Only a one-way request
@@ -83,7 +86,7 @@ func (c *conn) seekOneWay(session Session) error {
 	if !session.Established() {
 		return errDisconnected
 	}
-	c.setReadDeadline(time.Now().Add(paceWindow))
+	c.setReadDeadline(time.Now().Add(seekTimeout))
 	return c.discardUntilOneWay(session)
 }
 

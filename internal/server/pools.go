@@ -15,7 +15,7 @@ func newPools(total int64) pools {
 	contended := make(chan struct{}, 1)
 	return pools{
 		unauthenticated: mempool.New(unauthenticated, contended),
-		produce:         mempool.New(total-unauthenticated-other, contended),
+		produce:         mempool.NewWithReserve(total-unauthenticated-other, contended),
 		other:           mempool.New(other, contended),
 		arena:           mempool.NewArena(total / 2),
 		contended:       contended,

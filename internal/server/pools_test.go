@@ -68,8 +68,8 @@ func TestUnauthenticatedPoolIsIsolated(t *testing.T) {
 			t.Errorf("an authenticated request took %v, want no delay", took)
 		}
 		stalled.expectClosed()
-		if took := time.Since(began); took != paceWindow {
-			t.Errorf("a stalled frame in a pool without waiters was closed after %v, want %v", took, paceWindow)
+		if took := time.Since(began); took != sessionPace.window {
+			t.Errorf("a stalled frame in a pool without waiters was closed after %v, want %v", took, sessionPace.window)
 		}
 		if used, _ := r.pools.authenticatedUsage(); ended.Load() > 0 || used != decodedWeight*256<<10 {
 			t.Errorf("%d parked requests canceled and %d bytes used, want the parked request untouched", ended.Load(), used)

@@ -12,12 +12,6 @@ import (
 	"kaasd/internal/server/mempool"
 )
 
-// A frame must complete, or advance by paceBytes, in every paceWindow.
-const (
-	paceWindow = 10 * time.Second
-	paceBytes  = 160 << 10
-)
-
 // sizeBytes is the length of a frame's size prefix.
 const sizeBytes = 4
 
@@ -97,7 +91,7 @@ func (c *conn) readError(err, timeoutErr error) error {
 	partial := c.end > c.first
 	switch {
 	case partial:
-		return partialFrameError(err)
+		return partialFrameError(err, c.smallProgress(c.end-c.first))
 	case errors.Is(err, errReadTimeout):
 		return timeoutErr
 	}
@@ -240,75 +234,59 @@ func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, e
 		}
 		if err != nil {
 			c.toDiscard = size - have
-			return nil, f, partialFrameError(err)
+			return nil, f, partialFrameError(err, c.smallProgress(have))
 		}
 		have += n
 	}
 	return f.buffer.Bytes[:size:size], f, c.reserveDecoded(f, size)
 }
 
-// readLarge grows the buffer as data arrives and enforces the minimum read rate. If
+// readLarge grows the buffer as data arrives and enforces the minimum pace. If
 // the buffer has space left, the last read includes the head of the next frame.
 func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame, error) {
 	f.reservation.Large = int64(size)*f.weight > mempool.LargeBytes
 	c.pool.Store(f.pool)
-	defer c.readProgress.Store(0)
 	c.startSliceIfWaited(time.Now())
-	have, windowBytes, progressBytes := 0, 0, 0
-	for have < size {
-		if f.buffer == nil || have == len(f.buffer.Bytes) {
-			if err := c.growFrame(f, have, size); err != nil {
-				c.toDiscard = size - have
+	pace := c.minimumPace()
+	p := progress{size: size}
+	windowBytes := 0
+	for p.have < size {
+		if f.buffer == nil || p.have == len(f.buffer.Bytes) {
+			if err := c.growFrame(f, p.have, size); err != nil {
+				c.toDiscard = size - p.have
 				return nil, f, err
 			}
-			windowBytes, progressBytes = 0, 0
-			c.setReadDeadline(c.paceDeadline(deadline))
-			c.readProgress.Store(time.Now().UnixNano())
+			p.grew(f)
+			windowBytes = pace.bytes // a wait for memory does not count
 		}
-		dst := f.buffer.Bytes[have:min(size+readBufferSize, len(f.buffer.Bytes))]
-		n := c.takeBuffered(dst)
-		if n == 0 {
-			var err error
-			n, err = c.fill(dst)
-			if errors.Is(err, errReadTimeout) && windowBytes >= paceBytes {
-				windowBytes = 0
-				c.setReadDeadline(c.paceDeadline(deadline))
-				continue
-			}
-			if err != nil {
-				c.toDiscard = size - have
-				return nil, f, partialFrameError(err)
-			}
-			c.yield(time.Now(), readSlice)
+		dst := f.buffer.Bytes[p.have:min(size+readBufferSize, len(f.buffer.Bytes))]
+		if n := c.takeBuffered(dst); n > 0 {
+			p.have += n
+			continue
 		}
-		have, windowBytes, progressBytes = have+n, windowBytes+n, progressBytes+n
-		if progressBytes >= contendedReadBytes(size) {
-			progressBytes = 0
-			c.readProgress.Store(time.Now().UnixNano())
+		if windowBytes >= pace.bytes {
+			windowBytes = 0
+			c.setReadDeadline(c.paceDeadline(pace, deadline))
 		}
+		n, err := c.fillLarge(dst, &p)
+		if err != nil {
+			c.toDiscard = size - p.have
+			return nil, f, partialFrameError(err, p)
+		}
+		windowBytes += n
 	}
-	c.first, c.end = 0, copy(c.buf[:], f.buffer.Bytes[size:have])
+	c.first, c.end = 0, copy(c.buf[:], f.buffer.Bytes[size:p.have])
 	c.largestFrame = max(c.largestFrame, size)
 	return f.buffer.Bytes[:size:size], f, nil
 }
 
-// paceDeadline returns the end of the next paceWindow, capped by the authentication
-// deadline.
-func (c *conn) paceDeadline(deadline time.Time) time.Time {
-	end := time.Now().Add(paceWindow)
-	if deadline.Before(end) && deadline.Equal(c.accepted.Add(c.server.options.LoginTimeout)) {
-		return deadline
-	}
-	return end
-}
-
-// partialFrameError converts an EOF or a timeout inside a frame to a frameError.
-func partialFrameError(err error) error {
+// partialFrameError describes an EOF or a timeout inside a frame.
+func partialFrameError(err error, p progress) error {
 	switch {
 	case errors.Is(err, io.EOF):
 		return &frameError{io.ErrUnexpectedEOF}
 	case errors.Is(err, errReadTimeout):
-		return frameErrorf("timed out waiting for the rest of the frame")
+		return &slowRequestError{p, "timed out waiting for the rest of the frame"}
 	}
 	return err
 }
@@ -337,15 +315,6 @@ func (c *conn) ensureBuffered(n int) error {
 		c.end += got
 	}
 	return nil
-}
-
-// limitPartialFrame allows one paceWindow for the rest of a small frame, or of
-// the head of a large one. It never extends the deadline, so trickling bytes
-// gains no time.
-func (c *conn) limitPartialFrame() {
-	if due := time.Now().Add(paceWindow); due.Before(c.readDeadline) {
-		c.setReadDeadline(due)
-	}
 }
 
 // setReadDeadline updates the socket only if its deadline would fire too late. fill

@@ -100,16 +100,18 @@ func TestSizesBeforeLogin(t *testing.T) {
 func TestOneBytePerSecond(t *testing.T) {
 	tests := map[string]struct {
 		size   int
+		login  bool
 		closed time.Duration
 	}{
-		"small frame": {4000, 10 * time.Second},
-		"large frame": {5000, 10 * time.Second},
+		"small frame": {4000, false, 30 * time.Second},
+		"small login": {4000, true, 10 * time.Second},
+		"large login": {5000, true, 10 * time.Second},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			o := testOptions()
 			o.IdleTimeout = time.Minute
-			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
+			bubble(t, o, &handler{serve: echo, unauthenticated: func() bool { return test.login }}, func(t *testing.T, r *testServer) {
 				slow, good := r.pipe(), r.pipe()
 				began := time.Now()
 				frame := framed(make([]byte, test.size))
@@ -147,8 +149,8 @@ func TestStalledFrameClosesConnection(t *testing.T) {
 			began := time.Now()
 			c.send(frame[:tt.sent])
 			c.expectClosed()
-			if took := time.Since(began); took != paceWindow {
-				t.Errorf("%+v: closed after %v, want %v", tt, took, paceWindow)
+			if took := time.Since(began); took != sessionPace.window {
+				t.Errorf("%+v: closed after %v, want %v", tt, took, sessionPace.window)
 			}
 			if got := r.value("kaasd_bad_frames_total", "PLAINTEXT"); got != 1 {
 				t.Errorf("%+v: got %v bad frames, want 1", tt, got)
@@ -383,12 +385,13 @@ func TestContendedReadBytes(t *testing.T) {
 	}
 }
 
-// Frames that keep the minimum rate survive. Without waiters, paceWindow applies.
+// Frames that keep the minimum rate survive. Without waiters, sessionPace applies.
 func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 1 << 20
 	stalled := framed(make([]byte, 600<<10))[:1000]
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
+	h := &handler{serve: echo}
+	bubble(t, o, h, func(t *testing.T, r *testServer) {
 		paced, frame := r.pipe(), framed(make([]byte, 250<<10))
 		var writing sync.WaitGroup
 		defer writing.Wait()
@@ -406,6 +409,7 @@ func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 		}
 		synctest.Wait()
 		began := time.Now()
+		h.nextOwner.Store(&otherTeam)
 		for range 4 { // the last one has to wait
 			c := r.pipe()
 			c.send(framed(make([]byte, 200<<10)))
@@ -423,8 +427,8 @@ func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 		c := r.pipe()
 		c.send(stalled)
 		c.expectClosed()
-		if took := time.Since(began); took != paceWindow {
-			t.Errorf("closed after %v, want %v", took, paceWindow)
+		if took := time.Since(began); took != sessionPace.window {
+			t.Errorf("closed after %v, want %v", took, sessionPace.window)
 		}
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/server/mempool"
 )
 
 // bytesPayload is an in-memory Payload.
@@ -59,17 +60,24 @@ type handler struct {
 	name            func() string // result of Name
 	nameless        bool          // negated result of NamedSoftware
 
+	nextOwner atomic.Pointer[mempool.Owner] // of new sessions
+
 	connected, ended, abandoned atomic.Int32
 }
 
 func (h *handler) Connect(c Conn) (Session, error) {
 	h.connected.Add(1)
-	return &session{handler: h, conn: c}, nil
+	s := &session{handler: h, conn: c}
+	if owner := h.nextOwner.Load(); owner != nil {
+		s.owner = *owner
+	}
+	return s, nil
 }
 
 type session struct {
 	handler *handler
 	conn    Conn
+	owner   mempool.Owner
 }
 
 func (s *session) Admit(size int, head []byte) (Mute, error) {
@@ -100,11 +108,11 @@ func (s *session) Sent(work time.Duration) {
 }
 func (s *session) Name() string {
 	if s.handler.name == nil {
-		return ""
+		return s.owner.Name
 	}
 	return s.handler.name()
 }
-func (s *session) Tenant() turns.Tenant { return turns.Tenant{} }
+func (s *session) Tenant() turns.Tenant { return turns.Tenant{Pool: s.owner.Tenant} }
 
 func (s *session) BeginWait(turns.Cause) func() { return func() {} }
 func (s *session) LoginTimedOut()               {}

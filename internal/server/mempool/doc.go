@@ -5,14 +5,26 @@
 // reservation may take a quarter of the pool, and all large ones together three
 // quarters, so small requests need not wait for large ones.
 //
+// A fleet on a narrow link can keep its memory for many seconds. A pool with a
+// reserve therefore lets a reservation fill it only this far:
+//
+//	         its owner is light   otherwise
+//	small    16/16                13/16
+//	large    15/16                12/16
+//
+// An owner is light if it then holds at most an eighth of the pool. For a small
+// reservation only its other small ones count, so it still passes large ones.
+//
 // A reservation that cannot grow waits. The owner that holds the least memory is
 // served first, and within an owner the oldest reservation. A client with many
-// connections therefore delays others only briefly per growth step.
+// connections therefore delays others only briefly per growth step. The
+// users of a tenant are one owner, and share its turns by the same rule.
 //
 // Partial reservations could fill the pool and deadlock. To prevent this, the
 // first waiter gets the overflow slot: it no longer counts against the pool and
 // may grow freely. Total memory stays below the limit plus one request.
 //
 // Parked requests, such as long-polling fetches, hold memory without making
-// progress. A Reclaimer selects those that must finish early.
+// progress. A Reclaimer selects those that must finish early. Pool.SelectSlow does
+// that for requests that arrive slowly.
 package mempool

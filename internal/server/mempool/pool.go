@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/netip"
 	"slices"
 	"sync"
+	"time"
 )
 
 // LargeBytes is the size above which a reservation is large.
@@ -18,12 +18,6 @@ const lookahead = 64
 // ErrStopped is returned by Wait when its stop channel is closed.
 var ErrStopped = errors.New("stopped waiting for request memory")
 
-// Owner is the unit of fair sharing.
-type Owner struct {
-	Name    string
-	Network netip.Prefix // for clients without a name
-}
-
 // Reservation is the memory of one request. The zero value holds nothing. It
 // is used by one goroutine at a time and must not be copied while in use.
 type Reservation struct {
@@ -32,41 +26,52 @@ type Reservation struct {
 
 	account *account // nil before the first Reserve
 	held    int64
-	seq     uint64 // order of the first Reserve
-	need    int64  // additional bytes, while waiting
+	small   int64     // held, unless the reservation was large at its last change
+	seq     uint64    // order of the first Reserve
+	need    int64     // additional bytes, while waiting
+	since   time.Time // of that wait
 	ready   chan struct{}
 }
 
 // Held returns the reserved bytes. The reservation must not be waiting.
 func (r *Reservation) Held() int64 { return r.held }
 
-// account aggregates the reservations of one owner.
-type account struct {
-	held         int64
-	reservations int
-	waiting      []*Reservation // sorted by seq
-}
-
 // Pool is a memory budget shared by requests. It is safe for concurrent use.
 type Pool struct {
 	limit      int64
 	perRequest int64
 	headroom   int64 // unavailable to large reservations
+	little     int64 // a share up to this size is light; 0 unless NewWithReserve made the pool
 	contended  chan<- struct{}
 
 	mu       sync.Mutex
 	used     int64        // excludes overflow
-	overflow *Reservation // holder of the overflow slot
+	overflow *Reservation // holder of the overflow slot; never nil while a reservation waits
 	waiting  int
 	seq      uint64
 	accounts map[Owner]*account
-	free     []*account // reused to avoid an allocation per request
+	tenants  map[string]*share
+
+	// Reused to avoid allocations per request.
+	free       []*account
+	freeShares []*share
 }
 
 // New returns a pool of limit bytes. Whenever a reservation starts to wait, the
 // pool does a non-blocking send on contended, which may be nil.
 func New(limit int64, contended chan<- struct{}) *Pool {
-	return &Pool{limit: limit, perRequest: max(limit/4, LargeBytes), headroom: limit / 4, contended: contended, accounts: map[Owner]*account{}}
+	return &Pool{
+		limit: limit, perRequest: max(limit/4, LargeBytes), headroom: limit / 4, contended: contended,
+		accounts: map[Owner]*account{}, tenants: map[string]*share{},
+	}
+}
+
+// NewWithReserve is New for requests that may take long to arrive. It keeps a part of the pool for
+// owners that hold little.
+func NewWithReserve(limit int64, contended chan<- struct{}) *Pool {
+	p := New(limit, contended)
+	p.little = limit / 8
+	return p
 }
 
 // Stats is a snapshot of a Pool.
@@ -101,6 +106,7 @@ func (p *Pool) Reserve(r *Reservation, n int64) bool {
 		return true
 	}
 	r.need, r.ready = n, make(chan struct{})
+	r.since = time.Now()
 	i, _ := r.queueIndex()
 	r.account.waiting = slices.Insert(r.account.waiting, i, r)
 	p.waiting++
@@ -156,8 +162,7 @@ func (p *Pool) Release(r *Reservation) {
 		p.overflow = nil
 	}
 	if r.account.reservations--; r.account.reservations == 0 {
-		delete(p.accounts, r.Owner)
-		p.free = append(p.free, r.account)
+		p.closeAccount(r.Owner, r.account)
 	}
 	*r = Reservation{Owner: r.Owner}
 	if freed { // skips the scan when thousands of empty waiters disconnect
@@ -169,27 +174,38 @@ func (p *Pool) register(r *Reservation) {
 	p.seq++
 	r.seq, r.account = p.seq, p.accounts[r.Owner]
 	if r.account == nil {
-		if last := len(p.free) - 1; last >= 0 {
-			r.account, p.free = p.free[last], p.free[:last]
-		} else {
-			r.account = &account{}
-		}
-		p.accounts[r.Owner] = r.account
+		r.account = p.openAccount(r.Owner)
 	}
 	r.account.reservations++
 }
 
 func (p *Pool) fits(r *Reservation, n int64) bool {
-	limit := p.limit
-	if r.Large {
-		limit -= p.headroom
+	return r == p.overflow || (p.used+n <= p.limitFor(r, n) && r.held+n <= p.perRequest)
+}
+
+// limitFor returns how far r may fill the pool with n more bytes. The package comment has the table.
+func (p *Pool) limitFor(r *Reservation, n int64) int64 {
+	switch share := r.account.share; {
+	case r.Large && share.held+n <= p.little:
+		return p.limit - p.headroom/4
+	case r.Large:
+		return p.limit - p.headroom
+	case p.little > 0 && share.small+n > p.little:
+		return p.limit - p.headroom*3/4
 	}
-	return r == p.overflow || (p.used+n <= limit && r.held+n <= p.perRequest)
+	return p.limit
 }
 
 func (p *Pool) add(r *Reservation, n int64) {
 	r.held += n
 	r.account.held += n
+	r.account.share.held += n
+	small := r.held
+	if r.Large {
+		small = 0
+	}
+	r.account.share.small += small - r.small
+	r.small = small
 	if r != p.overflow {
 		p.used += n
 	}
@@ -218,18 +234,31 @@ func (p *Pool) grant() {
 func (p *Pool) nextWaiter(eligible func(*Reservation) bool) *Reservation {
 	var best *Reservation
 	for _, a := range p.accounts {
-		if len(a.waiting) == 0 || best != nil && a.held > best.account.held {
+		if len(a.waiting) == 0 || best != nil && p.weight(a) > p.weight(best.account) {
 			continue
 		}
 		i := slices.IndexFunc(a.waiting[:min(len(a.waiting), lookahead)], eligible)
 		if i < 0 {
 			continue
 		}
-		if r := a.waiting[i]; best == nil || a.held < best.account.held || r.seq < best.seq {
+		if r := a.waiting[i]; best == nil || p.goesBefore(r, best) {
 			best = r
 		}
 	}
 	return best
+}
+
+// weight is what an account's tenant holds. All light ones are equal.
+func (p *Pool) weight(a *account) int64 { return max(a.share.held, p.little) }
+
+// goesBefore orders the waiters of two accounts. What a request holds itself does not count against
+// it, or new requests would always pass a half-received one.
+func (p *Pool) goesBefore(a, b *Reservation) bool {
+	return cmp.Or(
+		cmp.Compare(p.weight(a.account), p.weight(b.account)),
+		cmp.Compare(a.account.held-a.held, b.account.held-b.held),
+		cmp.Compare(a.seq, b.seq),
+	) < 0
 }
 
 // cancel removes r from the queue. Memory that was granted concurrently stays

@@ -15,7 +15,7 @@ const (
 )
 
 // Parked is a snapshot of a reservation whose request waits for an external
-// event. It is safe to use after the reservation is released or reused. The
+// event or for its client. It is safe to use after the reservation is released or reused. The
 // zero value is never reclaimed.
 type Parked struct {
 	pool        *Pool
