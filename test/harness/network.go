@@ -62,12 +62,6 @@ func (n *Network) AddMachine(name string) (ip string, launcher []string) {
 	return h.ip, h.launcher()
 }
 
-// LimitClients paces what the test's own namespace sends, at a rate such as 100mbit.
-func (n *Network) LimitClients(rate string) {
-	n.t.Helper()
-	Run(n.t, networkTool(nil, "sbin/tc", strings.Fields("qdisc add dev eth0 root tbf burst 4k latency 50ms rate "+rate)...))
-}
-
 func (n *Network) addHost(name string) *Host {
 	n.ip("netns add " + name)
 	n.ip("-n " + name + " link set lo up")

@@ -8,7 +8,7 @@
 //
 // The clients log in with PLAIN. USER is also their password and their group. An empty CA_FILE turns
 // TLS off. Consumers start at the oldest record, and kafka-go asks for acknowledgements. All other
-// settings are the defaults.
+// settings are the defaults. The Go libraries replace a # in USER with the number of the client.
 //
 // Each producer sends 50 records, waits for their acknowledgements, and does so four times. It repeats
 // nothing that its library gives up on. A record has 10,000 bytes: its number in 8 digits, and random bytes.

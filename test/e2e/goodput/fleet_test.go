@@ -4,6 +4,7 @@ package goodput
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -22,12 +23,11 @@ import (
 
 const (
 	clients     = 48
-	records     = clients * 200
+	perClient   = 200
+	records     = clients * perClient
 	recordBytes = 10_000
 	numberBytes = 8
 	rate        = 1 << 20 // of each fleet's limit, in bytes per second
-
-	needed = records * recordBytes * time.Second / rate
 
 	backlogTopic = "backlog" // which every group reads
 )
@@ -36,11 +36,42 @@ const (
 type fleet struct {
 	library   string
 	direction string // produce or fetch
-	limit     string // quota or tenant
+	limit     string // quota, tenant or none
+
+	size      int    // the number of clients, if it is not the usual one
+	beside    *fleet // if set, it shares the user and the limit of that fleet
+	manyUsers bool   // each client has its own user
+}
+
+func producers(library, limit string) fleet {
+	return fleet{library: library, direction: "produce", limit: limit}
 }
 
 // name is that of its user, tenant, group and, for producers, topic.
 func (f fleet) name() string { return f.library + "-" + f.direction + "-" + f.limit }
+
+func (f fleet) clients() int { return cmp.Or(f.size, clients) }
+func (f fleet) records() int { return f.clients() * perClient }
+
+// needed returns the time that its limit needs.
+func (f fleet) needed() time.Duration {
+	needed := time.Duration(f.records()) * recordBytes * time.Second / rate
+	if f.beside != nil {
+		needed += f.beside.needed()
+	}
+	return needed
+}
+
+// user returns the program's argument USER.
+func (f fleet) user() string {
+	switch {
+	case f.beside != nil:
+		return f.beside.user()
+	case f.manyUsers:
+		return f.name() + "-#"
+	}
+	return f.name()
+}
 
 func (f fleet) produces() bool { return f.direction == "produce" }
 
@@ -49,7 +80,7 @@ func (f fleet) command(to target) *exec.Cmd {
 	if f.produces() {
 		topic = f.name()
 	}
-	args := []string{f.direction, to.login, topic, f.name(), strconv.Itoa(clients), to.caFile}
+	args := []string{f.direction, to.login, topic, f.user(), strconv.Itoa(f.clients()), to.caFile}
 	run := func(program string, first ...string) *exec.Cmd {
 		return harness.Command(program, append(first, args...)...)
 	}
@@ -68,6 +99,7 @@ func (f fleet) command(to target) *exec.Cmd {
 
 // outcome is what a fleet has stored or read.
 type outcome struct {
+	start    time.Time
 	took     time.Duration
 	finished bool
 	distinct map[string]bool // by number
@@ -82,7 +114,7 @@ func (o *outcome) add(number string) {
 	o.distinct[number] = true
 }
 
-func (o *outcome) missing() (n int) {
+func (o *outcome) missing(records int) (n int) {
 	for i := range records {
 		if !o.distinct[numberOf(i)] {
 			n++
@@ -93,12 +125,19 @@ func (o *outcome) missing() (n int) {
 
 func numberOf(record int) string { return fmt.Sprintf("%0*d", numberBytes, record) }
 
+func numberedValue(record, size int) []byte {
+	value := make([]byte, size)
+	rand.Read(value)
+	copy(value, numberOf(record))
+	return value
+}
+
 // run returns when the fleet has finished, or has taken twice the time that its limit needs.
 // It begins a delay after all fleets have loaded, so that their start does not count as its time.
 func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*outcome, error) {
 	loaded := sync.OnceFunc(loading.Done)
 	defer loaded()
-	cmd := f.command(to)
+	cmd := to.from.place(f.command(to))
 	begin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -117,7 +156,7 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 	defer p.Kill()
 	timeout := time.AfterFunc(harness.Timeout, p.Kill)
 	o := &outcome{distinct: map[string]bool{}}
-	start := time.Now()
+	o.start = time.Now()
 	for lines := bufio.NewScanner(output); !o.finished && lines.Scan(); {
 		switch event, detail, _ := strings.Cut(lines.Text(), " "); event {
 		case "ready":
@@ -125,8 +164,8 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 			loading.Wait()
 			time.Sleep(delay)
 			begin.Close()
-			timeout.Reset(2 * needed)
-			start = time.Now()
+			timeout.Reset(2 * f.needed())
+			o.start = time.Now()
 		case "read":
 			o.add(detail)
 			o.finished = len(o.distinct) == records
@@ -136,7 +175,7 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 			o.finished = true
 		}
 	}
-	o.took = time.Since(start)
+	o.took = time.Since(o.start)
 	inTime := timeout.Stop()
 	if inTime && !o.finished {
 		p.Kill()
@@ -159,9 +198,7 @@ func writeBacklog(t *testing.T, to target) {
 		kgo.ProducerBatchMaxBytes(11*recordBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	var all []*kgo.Record
 	for i := range records {
-		value := make([]byte, recordBytes)
-		rand.Read(value)
-		copy(value, numberOf(i))
+		value := numberedValue(i, recordBytes)
 		all = append(all, &kgo.Record{Topic: backlogTopic, Partition: int32(i / 10 % clients), Value: value})
 	}
 	harness.Must(t, client.ProduceSync(t.Context(), all...).FirstErr())

@@ -24,22 +24,25 @@ const startInterval = 4 * time.Second
 func TestGoodputOfImpatientProducers(t *testing.T) {
 	var fleets []fleet
 	for _, library := range []string{"kafka-go", "franz-go"} {
-		fleets = append(fleets, fleet{library, "produce", "quota"}, fleet{library, "produce", "tenant"})
+		fleets = append(fleets, producers(library, "quota"), producers(library, "tenant"))
 	}
-	check(t, fleets, measure(t, runSingleNode(t, fleets), fleets))
+	check(t, fleets, measure(t, runSingleNode(t, nearby, fleets), fleets))
 }
 
 // LIBRARIES="java sarama" selects libraries.
+func libraries() []string {
+	if selected := strings.Fields(os.Getenv("LIBRARIES")); len(selected) > 0 {
+		return selected
+	}
+	return numbered.Libraries
+}
+
 func TestGoodputOfAllLibraries(t *testing.T) {
 	soak.Only(t)
-	libraries := numbered.Libraries
-	if selected := strings.Fields(os.Getenv("LIBRARIES")); len(selected) > 0 {
-		libraries = selected
-	}
 	both := []string{"produce", "fetch"}
 	for _, tt := range []struct {
 		name, limit string
-		start       func(*testing.T, []fleet) target
+		start       starter
 		directions  []string
 	}{
 		{"quota", "quota", runSingleNode, both},
@@ -51,12 +54,12 @@ func TestGoodputOfAllLibraries(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var fleets []fleet
-			for _, library := range libraries {
+			for _, library := range libraries() {
 				for _, direction := range tt.directions {
-					fleets = append(fleets, fleet{library, direction, tt.limit})
+					fleets = append(fleets, fleet{library: library, direction: direction, limit: tt.limit})
 				}
 			}
-			outcomes := measure(t, tt.start(t, fleets), fleets)
+			outcomes := measure(t, tt.start(t, nearby, fleets), fleets)
 			if tt.name != "kafka" { // its figures are for the benchmarks
 				check(t, fleets, outcomes)
 			}
@@ -96,7 +99,7 @@ func measure(t *testing.T, to target, fleets []fleet) []*outcome {
 			o.addStored(t, to, f.name())
 		}
 		t.Logf("%-26s %4.0f s %5d missing %5d copies %4d errors %q",
-			f.name(), o.took.Seconds(), o.missing(), o.copies, len(o.errors), o.errors[:min(len(o.errors), 1)])
+			f.name(), o.took.Seconds(), o.missing(f.records()), o.copies, len(o.errors), o.errors[:min(len(o.errors), 1)])
 	}
 	return outcomes
 }
@@ -104,14 +107,18 @@ func measure(t *testing.T, to target, fleets []fleet) []*outcome {
 func check(t *testing.T, fleets []fleet, outcomes []*outcome) {
 	for i, f := range fleets {
 		o := outcomes[i]
-		if missing := o.missing(); missing > 0 {
-			t.Errorf("%s: %d of %d records are missing, want none", f.name(), missing, records)
+		if missing := o.missing(f.records()); missing > 0 {
+			t.Errorf("%s: %d of %d records are missing, want none", f.name(), missing, f.records())
 		}
-		if most := records * 3 / 100; f.produces() && o.copies > most {
+		if most := f.records() * 3 / 100; f.produces() && o.copies > most {
 			t.Errorf("%s: %d copies are stored, want at most %d", f.name(), o.copies, most)
 		}
 		// The last quarter of the records can be acknowledged before it is paid for.
-		if least, most := needed/2, needed*5/4; o.took < least || o.took > most {
+		least, most := f.needed()/2, f.needed()*5/4
+		if f.beside != nil {
+			least = 0
+		}
+		if o.took < least || o.took > most {
 			t.Errorf("%s: took %v, want %v to %v", f.name(), o.took, least, most)
 		}
 	}

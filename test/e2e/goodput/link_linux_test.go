@@ -11,9 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/codec/record"
 	"kaasd/test/harness"
+	"kaasd/test/harness/link"
 	"kaasd/test/harness/sandbox"
 	"kaasd/test/soak"
 )
@@ -24,24 +27,22 @@ func TestAbandonedRequestsAcrossALink(t *testing.T) {
 	if !sandbox.Enter(t) {
 		return
 	}
-	network := harness.NewNetwork(t)
-	network.LimitClients("200mbit")
-	ip, launcher := network.AddMachine("broker")
+	far := link.New(t, link.Options{RoundTrip: 2 * time.Millisecond, Mbit: 200})
 	ca := certificatetest.NewAuthority(t, "link")
 	policy := writeFile(t, "policy.yaml", "version: 1\nquotas: [{user: ANONYMOUS, produce: 1MiB}]")
 	for _, useTLS := range []bool{false, true} {
 		for _, inFlight := range []int{1, 2} {
 			t.Run(fmt.Sprintf("TLS %t with %d in flight", useTLS, inFlight), func(t *testing.T) {
-				b := harness.NewBroker(harness.Binary(t), t.TempDir(), append(tlsFlags(t, ca), "--quota-policy-file="+policy)...)
-				b.Launcher = launcher
-				b.Address, b.HTTP = ip+":9092", ip+":9404" // all ports of the namespace are free
-				addListener(b, "SSL", ip+":9093")
+				secure := link.FreeAddress()
+				b := harness.NewBroker(harness.Binary(t), t.TempDir(), append(tlsFlags(t, ca, secure), "--quota-policy-file="+policy)...)
+				b.Address = link.FreeAddress()
+				addListener(b, "SSL", secure)
 				b.Run(t)
 				abandonRequests(t, b, inFlight, func() net.Conn {
 					if !useTLS {
-						return dialBuffered(t, b.Address)
+						return dialBuffered(t, far, b.Address)
 					}
-					return tls.Client(dialBuffered(t, ip+":9093"), &tls.Config{RootCAs: certificatetest.Pool(ca), ServerName: "localhost"})
+					return tls.Client(dialBuffered(t, far, secure), &tls.Config{RootCAs: certificatetest.Pool(ca), ServerName: "localhost"})
 				})
 			})
 		}
@@ -49,8 +50,8 @@ func TestAbandonedRequestsAcrossALink(t *testing.T) {
 }
 
 // dialBuffered returns a connection whose kernel takes whole requests that the broker does not read.
-func dialBuffered(t *testing.T, address string) net.Conn {
-	c, err := net.Dial("tcp", address)
+func dialBuffered(t *testing.T, far *link.Link, address string) net.Conn {
+	c, err := far.Dial(address)
 	harness.Must(t, err)
 	t.Cleanup(func() { c.Close() })
 	harness.Must(t, c.SetDeadline(time.Now().Add(harness.Timeout)))
@@ -85,7 +86,9 @@ func abandonRequests(t *testing.T, b *harness.Broker, inFlight int, dial func() 
 		produce(large)
 	}
 	for range leaving {
-		c := dial()
+		c := harness.NewConn(dial())
+		named := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "test", ClientSoftwareVersion: "1"}
+		harness.Must(t, c.RoundTrip(named, &kmsg.ApiVersionsResponse{}))
 		_, err := c.Write(bytes.Repeat(large, inFlight))
 		harness.Must(t, err)
 		_ = c.SetReadDeadline(time.Now().Add(20 * time.Millisecond))

@@ -3,10 +3,14 @@
 package goodput
 
 import (
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +25,29 @@ type target struct {
 	plain  string // host:port without a login or a limit
 	login  string // host:port for the fleets
 	caFile string // empty without TLS
+	from   site
+}
+
+// site is where the fleets run.
+type site struct {
+	freeAddress func() string // which they can reach
+	place       func(*exec.Cmd) *exec.Cmd
+}
+
+var nearby = site{harness.FreeAddress, func(cmd *exec.Cmd) *exec.Cmd { return cmd }}
+
+// starter starts a target. The settings are flags for kaasd, and properties for Kafka.
+type starter func(t *testing.T, from site, fleets []fleet, settings ...string) target
+
+// usersOf returns the names, which are also the passwords.
+func usersOf(fleets []fleet) (users []string) {
+	for _, f := range fleets {
+		for client := range f.clients() {
+			users = append(users, strings.Replace(f.user(), "#", fmt.Sprint(client), 1))
+		}
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
 }
 
 func writeFile(t *testing.T, name, text string) string {
@@ -32,11 +59,14 @@ func writeFile(t *testing.T, name, text string) string {
 // limitFlags returns the flags that define the fleets' users and limits.
 func limitFlags(t *testing.T, fleets []fleet) []string {
 	var users, quotas, pools []string
+	for _, user := range usersOf(fleets) {
+		users = append(users, fmt.Sprintf(`{"username":%q,"authType":"plain","plainPassword":%[1]q}`, user))
+	}
 	for _, f := range fleets {
-		users = append(users, fmt.Sprintf(`{"username":%q,"authType":"plain","plainPassword":%[1]q}`, f.name()))
-		if f.limit == "quota" {
+		switch f.limit {
+		case "quota":
 			quotas = append(quotas, fmt.Sprintf("{user: %s, %s: %d}", f.name(), f.direction, rate))
-		} else {
+		case "tenant":
 			pools = append(pools, fmt.Sprintf("{name: %s, users: [%[1]s], %s: %d}", f.name(), f.direction, rate))
 		}
 	}
@@ -48,8 +78,10 @@ func limitFlags(t *testing.T, fleets []fleet) []string {
 	}
 }
 
-func tlsFlags(t *testing.T, ca *certificatetest.Authority) []string {
-	cert, key := ca.Issue(t, pkix.Name{CommonName: "broker"}, []string{"localhost"}).Write(t, t.TempDir())
+func tlsFlags(t *testing.T, ca *certificatetest.Authority, address string) []string {
+	ip, _, _ := strings.Cut(address, ":")
+	addIP := func(c *x509.Certificate) { c.IPAddresses = append(c.IPAddresses, net.ParseIP(ip)) }
+	cert, key := ca.Issue(t, pkix.Name{CommonName: "broker"}, nil, addIP).Write(t, t.TempDir())
 	return []string{"--tls-cert-file=" + cert, "--tls-key-file=" + key}
 }
 
@@ -57,23 +89,23 @@ func addListener(b *harness.Broker, protocol, address string) {
 	b.Flags = append(b.Flags, fmt.Sprintf("--listeners=PLAINTEXT://%s,%s://%s", b.Address, protocol, address))
 }
 
-func runSingleNode(t *testing.T, fleets []fleet) target {
-	b := harness.NewBroker(harness.Binary(t), t.TempDir(), limitFlags(t, fleets)...)
-	to := target{plain: b.Address, login: harness.FreeAddress()}
+func runSingleNode(t *testing.T, from site, fleets []fleet, settings ...string) target {
+	b := harness.NewBroker(harness.Binary(t), t.TempDir(), append(limitFlags(t, fleets), settings...)...)
+	to := target{plain: b.Address, login: from.freeAddress(), from: from}
 	addListener(b, "SASL_PLAINTEXT", to.login)
 	b.Run(t)
 	return to
 }
 
 // runClusterWithTLS runs three brokers that share each limit.
-func runClusterWithTLS(t *testing.T, fleets []fleet) target {
+func runClusterWithTLS(t *testing.T, from site, fleets []fleet, settings ...string) target {
 	ca := certificatetest.NewAuthority(t, "fleets")
 	flags := append(limitFlags(t, fleets), "--quota-model=kafka", "--quota-scope=cluster")
 	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), flags...)
-	to := target{caFile: writeFile(t, "ca.pem", string(ca.Cert))}
+	to := target{from: from, caFile: writeFile(t, "ca.pem", string(ca.Cert))}
 	for range 3 {
-		to.login = harness.FreeAddress()
-		n := c.AddNode(tlsFlags(t, ca)...)
+		to.login = from.freeAddress()
+		n := c.AddNode(append(tlsFlags(t, ca, to.login), settings...)...)
 		to.plain = n.Address
 		addListener(n.Broker, "SASL_SSL", to.login)
 	}
@@ -81,12 +113,17 @@ func runClusterWithTLS(t *testing.T, fleets []fleet) target {
 	return to
 }
 
-func runKafka(t *testing.T, fleets []fleet) target {
+func runKafka(t *testing.T, from site, fleets []fleet, settings ...string) target {
 	logins := "org.apache.kafka.common.security.plain.PlainLoginModule required"
 	var quotas []kadm.AlterClientQuotaEntry
-	for _, f := range fleets {
-		user := f.name()
+	for _, user := range usersOf(fleets) {
 		logins += fmt.Sprintf(" user_%s=%[1]q", user)
+	}
+	for _, f := range fleets {
+		if f.limit == "none" {
+			continue
+		}
+		user := f.name()
 		key := "consumer_byte_rate"
 		if f.produces() {
 			key = "producer_byte_rate"
@@ -96,13 +133,14 @@ func runKafka(t *testing.T, fleets []fleet) target {
 			Ops:    []kadm.AlterClientQuotaOp{{Key: key, Value: rate}},
 		})
 	}
-	to := target{login: harness.FreeAddress()}
+	to := target{login: from.freeAddress(), from: from}
 	to.plain = harness.RunKafka(t, harness.ServerJVM,
 		"listeners=${listeners},SASL_PLAINTEXT://"+to.login,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
 		"sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+logins+";",
 		"group.initial.rebalance.delay.ms=3000", // the default of both brokers
+		strings.Join(settings, "\n"),
 	).Address
 	results, err := kadm.NewClient(newClient(t, to)).AlterClientQuotas(t.Context(), quotas)
 	harness.Must(t, err)

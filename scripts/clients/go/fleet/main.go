@@ -11,6 +11,7 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 )
 
@@ -54,6 +55,8 @@ func main() {
 	must(io.ReadAll(os.Stdin))
 	var clients sync.WaitGroup
 	for client := range must(strconv.Atoi(os.Args[6])) {
+		o := o
+		o.user = strings.Replace(o.user, "#", strconv.Itoa(client), 1)
 		if direction == "produce" {
 			clients.Go(func() { produce(library.newSender(o), client) })
 		} else {

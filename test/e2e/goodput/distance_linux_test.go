@@ -1,0 +1,126 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"kaasd/test/harness"
+	"kaasd/test/harness/link"
+	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
+)
+
+var anotherContinent = link.Options{RoundTrip: 150 * time.Millisecond}
+
+func across(l *link.Link) site { return site{link.FreeAddress, l.Command} }
+
+// One patient producer shares the quota, and must keep its turn.
+func TestGoodputOfDistantImpatientProducers(t *testing.T) {
+	if !sandbox.Enter(t) {
+		return
+	}
+	impatient := producers("kafka-go", "quota")
+	patient := producers("java", "none")
+	patient.size = 1
+	patient.beside = &impatient
+	fleets := []fleet{impatient, patient}
+	check(t, fleets, measure(t, runSingleNode(t, across(link.New(t, anotherContinent)), fleets), fleets))
+}
+
+func TestGoodputOfAllLibrariesAtADistance(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	for _, tt := range []struct {
+		name, limit string
+		start       starter
+		settings    []string
+	}{
+		{"user-model", "quota", runSingleNode, nil},
+		{"kafka-model", "quota", runSingleNode, []string{"--quota-model=kafka"}},
+		{"tenant", "tenant", runSingleNode, nil},
+		{"cluster", "tenant", runClusterWithTLS, nil},
+		{"apache", "quota", runKafka, nil},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var fleets []fleet
+			for _, library := range libraries() {
+				fleets = append(fleets, producers(library, tt.limit))
+			}
+			outcomes := measure(t, tt.start(t, across(link.New(t, anotherContinent)), fleets, tt.settings...), fleets)
+			if tt.name != "apache" { // its figures are for the benchmarks
+				check(t, fleets, outcomes)
+			}
+		})
+	}
+}
+
+// franz-go has a longer timeout than kafka-go, which only a larger fleet keeps reaching.
+func TestGoodputOfALargeDistantFleet(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	far := link.New(t, link.Options{RoundTrip: 220 * time.Millisecond, Loss: 0.001})
+	fleets := []fleet{producers("franz-go", "quota")}
+	fleets[0].size = 2 * clients
+	check(t, fleets, measure(t, runSingleNode(t, across(far), fleets), fleets))
+}
+
+// One franz-go producer writes 30 MB across 80 ms, and one consumer reads them. The times are for the benchmarks.
+func TestOneDistantClient(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	const total = 3000
+	far := link.New(t, link.Options{RoundTrip: 80 * time.Millisecond})
+	f := producers("franz-go", "none")
+	for _, b := range comparedBrokers {
+		t.Run(b.name, func(t *testing.T) {
+			to := b.start(t, across(far), []fleet{f}, b.settings...)
+			harness.CreateTopic(t, []string{to.plain}, "t", 3, nil)
+			connect := func(option kgo.Opt) *kgo.Client {
+				dial := func(_ context.Context, _, address string) (net.Conn, error) { return far.Dial(address) }
+				login := plain.Auth{User: f.user(), Pass: f.user()}.AsMechanism()
+				return newClient(t, target{plain: to.login}, option, kgo.Dialer(dial), kgo.SASL(login))
+			}
+			var all []*kgo.Record
+			for i := range total {
+				all = append(all, &kgo.Record{Value: numberedValue(i, recordBytes)})
+			}
+			start := time.Now()
+			harness.Must(t, connect(kgo.DefaultProduceTopic("t")).ProduceSync(t.Context(), all...).FirstErr())
+			written := time.Now()
+			read := &outcome{distinct: map[string]bool{}}
+			for consumer := connect(kgo.ConsumeTopics("t")); len(read.distinct)+read.copies < total; {
+				fetches := consumer.PollFetches(t.Context())
+				harness.Must(t, fetches.Err())
+				fetches.EachRecord(func(r *kgo.Record) { read.add(string(r.Value[:numberBytes])) })
+			}
+			t.Logf("%s: written in %.1f s, read in %.1f s", b.name, written.Sub(start).Seconds(), time.Since(written).Seconds())
+			if missing := read.missing(total); missing > 0 {
+				t.Errorf("%d records are missing, want none", missing)
+			}
+		})
+	}
+}
+
+// comparedBrokers have 1 GiB each. With that, the requests of one fleet can fill kaasd's memory for Produce.
+var comparedBrokers = []struct {
+	name     string
+	start    starter
+	settings []string
+}{
+	{"kaasd", runSingleNode, []string{"--memory-limit=1GiB"}},
+	{"apache", runKafka, nil},
+	{"apache-tuned", runKafka, []string{"socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1"}},
+}

@@ -1,0 +1,154 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/codec/record"
+	"kaasd/test/harness"
+	"kaasd/test/harness/link"
+	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
+)
+
+func narrowLink(t *testing.T, mbit float64) *link.Link {
+	return link.New(t, link.Options{RoundTrip: 40 * time.Millisecond, Mbit: mbit})
+}
+
+func unlimitedFleet(library string) []fleet {
+	f := producers(library, "none")
+	f.size = 60
+	return []fleet{f}
+}
+
+// Each run has its own link and mostly waits, so they overlap.
+func TestFleetOnANarrowLink(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	var runs sync.WaitGroup
+	defer runs.Wait()
+	for _, b := range comparedBrokers {
+		for name, manyUsers := range map[string]bool{b.name: false, b.name + "-60-users": true} {
+			if manyUsers && b.name != "kaasd" {
+				continue
+			}
+			test := func(t *testing.T) {
+				fleets := unlimitedFleet("sarama")
+				fleets[0].manyUsers = manyUsers
+				o := measure(t, b.start(t, across(narrowLink(t, 9)), fleets, b.settings...), fleets)[0]
+				missing := o.missing(fleets[0].records())
+				t.Logf("%s: %d missing, %d copies", name, missing, o.copies)
+				if b.name == "kaasd" && missing+len(o.errors) > 0 {
+					t.Errorf("got %d missing records and the errors %q, want none", missing, o.errors)
+				}
+			}
+			runs.Go(func() { t.Run(name, test) })
+		}
+	}
+}
+
+func TestNearbyTeamBesideANarrowLink(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	p99 := map[string]time.Duration{}
+	for _, b := range comparedBrokers {
+		t.Run(b.name, func(t *testing.T) {
+			fleets := unlimitedFleet("franz-go")
+			to := b.start(t, across(narrowLink(t, 50)), fleets, b.settings...)
+			stop := writeSteadily(t, to)
+			o := measure(t, to, fleets)[0]
+			latencies := stop(o.start, o.start.Add(o.took))
+			p99[b.name] = latencies[len(latencies)*99/100]
+			t.Logf("%s: p99 of %v, median of %v in %d writes", b.name, p99[b.name], latencies[len(latencies)/2], len(latencies))
+			if missing := o.missing(fleets[0].records()); missing > 0 {
+				t.Errorf("%d records of the fleet are missing, want none", missing)
+			}
+		})
+	}
+	if theirs, ran := p99["apache"]; ran && p99["kaasd"] >= theirs {
+		t.Errorf("got a p99 of %v, want less than Kafka's %v", p99["kaasd"], theirs)
+	}
+}
+
+// writeSteadily warms the broker up, and then writes 500 kB five times a second. stop returns the sorted
+// latencies of the writes that were due between two times.
+func writeSteadily(t *testing.T, to target) (stop func(from, until time.Time) []time.Duration) {
+	harness.CreateTopic(t, []string{to.plain}, "nearby", 1, nil)
+	client := newClient(t, to, kgo.DefaultProduceTopic("nearby"))
+	value := numberedValue(0, 500_000)
+	write := func() {
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil {
+			t.Errorf("the nearby team's write: %v", err)
+		}
+	}
+	for range 20 {
+		write()
+	}
+	took := map[time.Time]time.Duration{}
+	stopping := make(chan struct{})
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for due := time.Now(); ; due = due.Add(200 * time.Millisecond) {
+			select {
+			case <-stopping:
+				return
+			case <-time.After(time.Until(due)):
+				write()
+				took[due] = time.Since(due)
+			}
+		}
+	})
+	end := sync.OnceFunc(func() {
+		close(stopping)
+		writing.Wait()
+	})
+	t.Cleanup(end)
+	return func(from, until time.Time) (latencies []time.Duration) {
+		end()
+		for due, latency := range took {
+			if due.After(from) && due.Before(until) {
+				latencies = append(latencies, latency)
+			}
+		}
+		slices.Sort(latencies)
+		return latencies
+	}
+}
+
+// The client does not retry, so a close by the broker fails the test.
+func TestOneRequestOnABadLink(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	for name, tt := range map[string]struct {
+		mbit   float64
+		outage time.Duration
+	}{
+		"100 kbit": {0.1, 0},
+		"outage":   {1, 12 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			far := narrowLink(t, tt.mbit)
+			b := harness.NewBroker(harness.Binary(t), t.TempDir())
+			b.Address = link.FreeAddress()
+			b.Run(t)
+			harness.CreateTopic(t, []string{b.Address}, "t", 1, nil)
+			c := harness.NewConn(dialBuffered(t, far, b.Address))
+			batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, 200_000)).Batch()
+			time.AfterFunc(500*time.Millisecond, func() { far.Outage(tt.outage) })
+			harness.Must(t, c.Produce(harness.ProduceFrame(time.Minute, batch, "t", 0)))
+		})
+	}
+}
