@@ -146,7 +146,7 @@ func TestWaiterDisplacesOnlyWhatItNeeds(t *testing.T) {
 	})
 }
 
-// These are the examples of docs/reference/limits.md.
+// docs/reference/limits.md has the formula of these bounds.
 func TestLargeRequestIsServedBesideTricklers(t *testing.T) {
 	for name, tt := range map[string]struct {
 		tricklers func(int) mempool.Owner

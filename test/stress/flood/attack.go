@@ -15,6 +15,7 @@ type attack struct {
 	tls         bool     // requires a TLS listener
 	prepare     func(*target) error
 	start       func(*attackRun) // starts the attackers
+	trickle     *trickle         // if set, a large request replaces the steady client
 }
 
 // attacks returns all scenarios in report order. The first one measures the memory cost
@@ -49,9 +50,13 @@ func attacks() []attack {
 		{name: "slow-readers", description: "50 MiB fetches whose responses are never read",
 			defense: "16 KiB buffered per response under load; connections.write.timeout.ms", prepare: storeBacklog, start: slowReaders},
 		{name: "stalled", description: "256 KiB and 100 MiB frames that stall after 1 KiB",
-			defense: "memory reserved in advance only while half is free; minimum of 48 to 160 KiB per 3 s under contention", start: stalled},
+			defense: "memory reserved in advance only while half is free; 30 s without a byte, or less under contention", start: stalled},
 		{name: "slow-writers", description: "frames of 100 MiB at 32 KiB/s",
-			defense: "queued.max.request.bytes; minimum of 160 KiB per 10 s, or per 3 s under contention", start: slowWriters},
+			defense: "queued.max.request.bytes; minimum of 160 KiB per 3 s while a lighter owner waits", start: slowWriters},
+		{name: "trickling-address", description: "1 MB from the address of 200 tricklers",
+			start: trickleRequests, trickle: &trickle{sources: 1, bound: 200 * time.Second}},
+		{name: "trickling-owners", description: "1 MB beside 200 trickling addresses",
+			start: trickleRequests, trickle: &trickle{sources: tricklers, bound: 130 * time.Second}},
 	}
 }
 

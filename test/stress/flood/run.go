@@ -19,6 +19,7 @@ const (
 type attackRun struct {
 	*target
 	connections int // for attacks that keep connections open
+	trickle     *trickle
 
 	ctx        context.Context
 	work       sync.WaitGroup
@@ -57,8 +58,11 @@ type attackConn struct {
 // dial connects from the next source address, or returns nil on failure. The connection
 // is closed when the attack ends.
 func (run *attackRun) dial(address string) *attackConn {
-	n := run.nextSource.Add(1)
-	d := net.Dialer{Timeout: ioTimeout, Control: deferPortAllocation, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+n%sources))}}
+	return run.dialFrom(address, int(run.nextSource.Add(1)%sources))
+}
+
+func (run *attackRun) dialFrom(address string, source int) *attackConn {
+	d := net.Dialer{Timeout: ioTimeout, Control: deferPortAllocation, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+source))}}
 	nc, err := d.DialContext(run.ctx, "tcp", address)
 	if err != nil {
 		run.pause(10 * time.Millisecond)

@@ -88,7 +88,7 @@ func stalled(run *attackRun) {
 	})
 }
 
-// slowWriters sends large frames slightly faster than the broker's minimum rate.
+// slowWriters sends large frames at 32 KiB/s.
 func slowWriters(run *attackRun) {
 	head := append(binary.BigEndian.AppendUint32(nil, maxFrame), 0, byte(kafka.KeyProduce), 0, 9)
 	second := make([]byte, 32<<10)

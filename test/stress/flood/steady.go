@@ -142,13 +142,14 @@ func inputSignals(in io.Reader) <-chan bool {
 
 // session is a synchronous client connection.
 type session struct {
-	nc     net.Conn
-	reader *bufio.Reader
+	nc      net.Conn
+	reader  *bufio.Reader
+	timeout time.Duration // of each request
 }
 
 func connect(address string) (session, error) {
 	nc, err := net.Dial("tcp", address)
-	return session{nc: nc, reader: bufio.NewReader(nc)}, err
+	return session{nc: nc, reader: bufio.NewReader(nc), timeout: requestTimeout}, err
 }
 
 func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err error) {
@@ -193,7 +194,7 @@ func errorCount(payload []byte) int {
 
 // roundTrip sends a frame and returns the response.
 func (s session) roundTrip(frame []byte) ([]byte, error) {
-	if err := s.nc.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
+	if err := s.nc.SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return nil, err
 	}
 	if _, err := s.nc.Write(frame); err != nil {
