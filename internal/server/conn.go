@@ -43,23 +43,23 @@ type conn struct {
 	host      string
 	accepted  time.Time
 
-	life          context.Context // canceled when the connection ends
-	endLife       context.CancelCauseFunc
-	ctx           context.Context // also canceled when the client has disconnected
-	cancel        context.CancelCauseFunc
-	session       atomic.Pointer[Session]
-	parked        atomic.Pointer[parkedRequest] // nil unless a request is parked
-	serving       atomic.Bool                   // a request is in progress
-	ending        atomic.Bool                   // close after the current response
-	paused        atomic.Bool                   // not reading, so the monitor checks for a disconnect
-	mutedUntil    atomic.Int64                  // Unix milliseconds; 0 unless muted
-	watched       bool                          // registered with hangupPoller; set before paused
-	disconnected  atomic.Bool                   // reported by hangupPoller
-	unreadAtAbort atomic.Bool                   // the socket had input when abort closed it
-	abortQueued   bool                          // queued for disconnect; owned by the monitor
-	pool          atomic.Pointer[mempool.Pool]  // pool of the latest reservation
-	writeProgress atomic.Int64                  // Unix ns of the last progress on a response that holds memory, or 0
-	arrival       arrival                       // of the large frame that is being read
+	life             context.Context // canceled when the connection ends
+	endLife          context.CancelCauseFunc
+	ctx              context.Context // also canceled when the client has disconnected
+	cancel           context.CancelCauseFunc
+	session          atomic.Pointer[Session]
+	parked           atomic.Pointer[parkedRequest] // nil unless a request is parked
+	serving          atomic.Bool                   // a request is in progress
+	ending           atomic.Bool                   // close after the current response
+	paused           atomic.Bool                   // not reading, so the monitor checks for a disconnect
+	mutedUntil       atomic.Int64                  // Unix milliseconds; 0 unless muted
+	watched          bool                          // registered with hangupPoller; set before paused
+	hangupSeen       atomic.Bool                   // reported by hangupPoller
+	unreadAtAbort    atomic.Bool                   // the socket had input when abort closed it
+	disconnectQueued bool                          // queued for disconnect; owned by the monitor
+	pool             atomic.Pointer[mempool.Pool]  // pool of the latest reservation
+	writeProgress    atomic.Int64                  // Unix ns of the last progress on a response that holds memory, or 0
+	arrival          arrival                       // of the large frame that is being read
 
 	unsent atomic.Int32 // coalesced responses in the send buffer
 	reset  earlyReset

@@ -16,7 +16,7 @@ func (s *Server) monitor() {
 	ticker := time.NewTicker(disconnectInterval)
 	defer ticker.Stop()
 	var scan disconnectScan
-	var reclaim, abort <-chan time.Time // nil unless scheduled
+	var reclaim, nextBatch <-chan time.Time // nil unless scheduled
 	for {
 		contended := false
 		select {
@@ -28,24 +28,24 @@ func (s *Server) monitor() {
 		case now := <-reclaim:
 			s.scanDisconnects(&scan) // disconnected clients need no memory
 			reclaim, contended = nil, s.reclaimMemory(now)
-		case <-abort:
-			abort = nil
-			scan.abortBatch()
+		case <-nextBatch:
+			nextBatch = nil
+			scan.disconnectBatch()
 		case <-s.stopping:
 			return
 		}
 		if contended && reclaim == nil {
 			reclaim = time.After(reclaimInterval)
 		}
-		if len(scan.toAbort) > 0 && abort == nil {
-			abort = time.After(abortInterval)
+		if len(scan.toDisconnect) > 0 && nextBatch == nil {
+			nextBatch = time.After(disconnectBatchInterval)
 		}
 	}
 }
 
 // disconnectScan is the monitor's state between scans.
 type disconnectScan struct {
-	toAbort []*conn
+	toDisconnect []*conn
 
 	// Scratch space.
 	hungUp []uint64
@@ -58,31 +58,31 @@ func (s *Server) scanDisconnects(scan *disconnectScan) {
 	scan.hungUp = s.hangups.poll(scan.hungUp[:0])
 	scan.paused = s.pausedConns(scan.paused[:0], scan.hungUp)
 	for _, c := range scan.paused {
-		if !c.abortQueued && (c.disconnected.Load() || !c.watched && c.peerGone()) {
-			c.abortQueued = true
-			scan.toAbort = append(scan.toAbort, c)
+		if !c.disconnectQueued && (c.hangupSeen.Load() || !c.watched && c.peerGone()) {
+			c.disconnectQueued = true
+			scan.toDisconnect = append(scan.toDisconnect, c)
 		}
 	}
 	clear(scan.paused)
-	scan.abortBatch()
+	scan.disconnectBatch()
 }
 
-func (d *disconnectScan) abortBatch() {
-	n := min(abortBatch, len(d.toAbort))
-	for _, c := range d.toAbort[:n] {
+func (d *disconnectScan) disconnectBatch() {
+	n := min(disconnectBatch, len(d.toDisconnect))
+	for _, c := range d.toDisconnect[:n] {
 		c.disconnect()
 	}
-	d.toAbort = slices.Delete(d.toAbort, 0, n)
+	d.toDisconnect = slices.Delete(d.toDisconnect, 0, n)
 }
 
-// pausedConns marks the hungUp connections as disconnected and appends all
+// pausedConns sets hangupSeen for the hungUp connections and appends all
 // paused connections to dst.
 func (s *Server) pausedConns(dst []*conn, hungUp []uint64) []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range hungUp {
 		if c := s.conns[id]; c != nil {
-			c.disconnected.Store(true)
+			c.hangupSeen.Store(true)
 		}
 	}
 	for _, c := range s.conns {

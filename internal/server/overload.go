@@ -17,8 +17,8 @@ const (
 	closeBatch  = 16  // closes per pause; each takes 25 us or more
 	closeSample = 256 // closes between comparisons with the accept rate
 
-	abortBatch    = 32 // disconnected clients that the monitor wakes at once
-	abortInterval = 2 * time.Millisecond
+	disconnectBatch         = 32 // disconnected clients that the monitor wakes at once
+	disconnectBatchInterval = 2 * time.Millisecond
 )
 
 // acquireCPU waits for a slot of a CPU semaphore. Holders never wait for a

@@ -202,7 +202,7 @@ func TestPeerGoneBeforeTheMute(t *testing.T) {
 	<-begun
 	disconnects["half close"](t, c)
 	served := r.connections()[0]
-	eventually(t, "the peer is known to be gone", func() bool { return served.disconnected.Load() || !served.watched })
+	eventually(t, "the peer is known to be gone", func() bool { return served.hangupSeen.Load() || !served.watched })
 	close(finish)
 	c.receive()
 	eventually(t, "the connection ends", func() bool { return h.ended.Load() == 1 && m.done.Load() == 1 })
@@ -285,7 +285,7 @@ func TestPeerGoneWhileParked(t *testing.T) {
 }
 
 func TestDisconnectsAreAbortedInBatches(t *testing.T) {
-	const many = 3 * abortBatch
+	const many = 3 * disconnectBatch
 	ended := make(chan error, many)
 	bubble(t, testOptions(), parking(ended), func(t *testing.T, r *testServer) {
 		for range many {
@@ -293,15 +293,15 @@ func TestDisconnectsAreAbortedInBatches(t *testing.T) {
 		}
 		synctest.Wait()
 		for _, c := range r.connections() {
-			c.disconnected.Store(true)
+			c.hangupSeen.Store(true)
 		}
-		time.Sleep(disconnectInterval - abortInterval)
-		for i := range 1 + many/abortBatch {
+		time.Sleep(disconnectInterval - disconnectBatchInterval)
+		for i := range 1 + many/disconnectBatch {
 			synctest.Wait()
-			if got := len(ended); got != i*abortBatch {
-				t.Errorf("%d connections aborted after %d intervals, want %d per interval", got, i, abortBatch)
+			if got := len(ended); got != i*disconnectBatch {
+				t.Errorf("%d connections aborted after %d intervals, want %d per interval", got, i, disconnectBatch)
 			}
-			time.Sleep(abortInterval)
+			time.Sleep(disconnectBatchInterval)
 		}
 	})
 }
