@@ -75,21 +75,36 @@
 // full receive window reopens in steps of up to 64 KiB or 1/16 of the client's
 // buffer, and a slow client must read one step per timeout.
 //
-// # Disconnects
+// # How a connection ends
 //
-// A connection is paused while it is muted, has a parked request or waits for
-// memory. The monitor goroutine wakes paused connections whose client has
-// disconnected. On Linux a scan costs one epoll call. Elsewhere the monitor peeks
-// at each socket and misses an EOF that follows unread data.
+//	             current response     unread one-way requests   other requests   recorded in
+//	disconnect   dropped              served, after their       discarded and    ctx is canceled;
+//	                                  mutes                     not charged      then finishing
+//	revocation   sent within 700 ms;  discarded, with a         discarded        ending
+//	             dropped if paused    warning
+//	shutdown     sent, with a write   served, without mutes     discarded        Server.stopped;
+//	             timeout of 2 s                                                  then finishing
+//	abort        dropped              discarded, with a         discarded        life is canceled,
+//	                                  warning                                    and ctx with it
 //
-// Such a connection, like one whose write has failed, still serves the one-way
-// requests (Session.OneWay) that it has received, and waits for their mutes. Its
-// other requests are neither served nor charged. At most a quarter of the
-// connection limit may wait in this way.
+// One-way requests (Session.OneWay) are those with acks=0. A connection is paused
+// while it is muted, has a parked request or waits for memory.
 //
-// A disconnect can hide behind requests that exceed the receive buffer. After a
-// mute of a second or more, the connection looks for it before it serves the next
-// Produce request; see abandoned.go.
+// A disconnect (conn.disconnect) follows a failed write, a hangup of a paused
+// connection, or one that hid behind a large request (abandoned.go). The monitor finds
+// hangups with one epoll call, and sets hangupSeen. Without epoll it peeks at each
+// socket, and misses an EOF that follows unread data. At most a quarter of the connection
+// limit may stay for one-way requests.
+//
+// A revocation is Server.CloseSessions. It ends in an abort unless the response is sent first.
+//
+// A shutdown begins when Run's context is canceled. It closes the listeners and rejected
+// connections, and ends mutes and parked requests. A connection with unread input or earlier
+// one-way requests shuts down its write side, and reads until the client closes. A client
+// that does not close gets 2 s, or 500 ms of silence.
+//
+// An abort (conn.abort) closes the socket at once. It also follows Options.DrainTimeout, a failed
+// pipelined response, and a slow request or response whose memory others need (reclaim.go).
 //
 // # Overload
 //
@@ -99,15 +114,6 @@
 //	overload.go            pacing of rejections and closes
 //	handshake_limiter.go   handshake slots and eviction
 //	reclaim.go             stricter timeouts while requests wait for memory
-//
-// # Shutdown
-//
-// Canceling Run's context closes the listeners and rejected connections, and
-// ends mutes and parked requests. In-flight responses are sent with a write
-// timeout of 2 s. A connection with unread input or earlier one-way requests
-// shuts down its write side and serves one-way requests, without mutes, until the
-// client closes. A client that does not close gets 2 s, or 500 ms of silence.
-// Connections that remain after Options.DrainTimeout are aborted.
 //
 // # Locks
 //
