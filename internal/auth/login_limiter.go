@@ -223,8 +223,8 @@ func (e *failureCount) current(limit float64, now time.Time) float64 {
 	return max(0, e.count-limit*now.Sub(e.at).Seconds()/failureWindow.Seconds())
 }
 
-// add counts a failure unless the limit is reached. Malformed tokens fail without
-// consulting the limiter, and must not add up to hours of blocking.
+// add counts a failure unless the limit is reached. Rejected attempts count too, and
+// must not add up to hours of blocking.
 func (e *failureCount) add(limit float64, now time.Time) {
 	if limit > 0 && e.wait(limit, now) == 0 {
 		e.count, e.at = e.current(limit, now)+1, now

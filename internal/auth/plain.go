@@ -26,6 +26,7 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 		return nil, false, malformed(Plain, "expected three fields separated by NUL")
 	}
 	authzid, name, password := string(parts[0]), string(parts[1]), string(parts[2])
+	p.name = name
 	switch {
 	case name == "":
 		return nil, false, malformed(Plain, "the user name is empty")
@@ -34,7 +35,6 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	case authzid != "" && authzid != name:
 		return nil, false, authzidMismatch()
 	}
-	p.name = name
 	if failure := p.options.admit(name); failure != nil {
 		return nil, false, failure
 	}

@@ -53,10 +53,10 @@ func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 	if reason != "" {
 		return nil, false, malformed(s.mechanism.String(), reason)
 	}
+	s.first = first
 	if first.authzid != "" && first.authzid != first.user {
 		return nil, false, authzidMismatch()
 	}
-	s.first = first
 	s.findCredential()
 	s.serverFirst = "r=" + first.nonce + s.nonce +
 		",s=" + base64.StdEncoding.EncodeToString(s.credential.Salt) +

@@ -138,6 +138,7 @@ type Handlers struct {
 	denialLog      limit.LogLimiter
 	unsupportedLog limit.LogLimiter
 	beforeLoginLog limit.LogLimiter
+	loginLog       limit.LogLimiter
 	rejectionLog   limit.LogLimiter
 	subjectLog     limit.LogLimiter
 	responseSlots  *semaphore.Weighted // limits concurrent work on large responses

@@ -36,6 +36,7 @@ type saslExchange struct {
 	mechanism   string
 	exchange    *auth.Exchange
 	credentials *credstore.Snapshot // the credentials file at the time of the handshake
+	attempted   bool                // the client has presented a password or proof for verification
 }
 
 // raw reports whether the next frame is a token without a request header.

@@ -7,11 +7,13 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
 // checkLoginLimit rejects a login after too many failures. It runs before the password
 // is verified.
 func (s *session) checkLoginLimit(user string) *kafka.Error {
+	s.sasl.attempted = true
 	wait := s.h.loginLimiter.Wait(s.host, user, time.Now())
 	if wait <= 0 {
 		return nil
@@ -25,38 +27,41 @@ var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed,
 	"authentication failed: too many failed logins from this address (wait a few seconds before retrying)")
 
 // loginFailed records and logs a failure, and returns the error for the client.
-func (s *session) loginFailed(err error) (result error) {
+func (s *session) loginFailed(err error) error {
 	user, now := s.sasl.exchange.User(), time.Now()
-	if errors.Is(err, errTooManyFailures) {
-		warn, suppressed := s.h.loginLimiter.Reject(s.host, user, now)
-		s.logLoginFailure(err, user, warn, suppressed)
-		return err
-	}
-	wait, warn, suppressed := s.h.loginLimiter.Fail(s.host, user, now)
-	s.logLoginFailure(err, user, warn, suppressed)
-	if wait > 0 {
-		return errTooManyFailures // indistinguishable from a login that the limiter rejected
+	s.logLoginFailure(err, user, now)
+	switch {
+	case !s.sasl.attempted:
+		// A malformed login, such as one without a password, is no guess. The limit per user does not
+		// stop its retries, so counting them would block everyone at the address.
+	case errors.Is(err, errTooManyFailures):
+		s.h.loginLimiter.Reject(s.host, user, now)
+	default:
+		wait, _, _ := s.h.loginLimiter.Fail(s.host, user, now)
+		if wait > 0 {
+			return errTooManyFailures // indistinguishable from a login that the limiter rejected
+		}
 	}
 	return err
 }
 
-// logLoginFailure logs at Warn if the rate limit allows, and otherwise at Debug. Unknown
+// logLoginFailure logs at Warn if the rate limit allows, and otherwise at Debug. Each existing
+// user has its own limit, so that one user's retries do not hide the others behind a proxy. Unknown
 // user names are omitted, because they may be passwords typed into the wrong field.
-func (s *session) logLoginFailure(err error, user string, warn bool, suppressed int) {
-	fields := append(s.logFields(), zap.String("mechanism", s.sasl.mechanism), zap.Error(err))
-	if !warn {
+func (s *session) logLoginFailure(err error, user string, now time.Time) {
+	subject := ""
+	who := zap.Bool("unknown_user", true)
+	if user != "" && (s.h.userExists(user) || s.staticUsers().Has(user)) {
+		subject = user
+		who = zap.String("user", user)
+	}
+	fields := append(s.logFields(), zap.String("mechanism", s.sasl.mechanism), zap.Error(err), who)
+	suppressed, ok := s.h.loginLog.Allow(kafka.Network(s.addr).String(), subject, now)
+	if !ok {
 		s.h.log.Debug("authentication failed", fields...)
 		return
 	}
-	if user != "" && (s.h.userExists(user) || s.staticUsers().Has(user)) {
-		fields = append(fields, zap.String("user", user))
-	} else {
-		fields = append(fields, zap.Bool("unknown_user", true))
-	}
-	if suppressed > 0 {
-		fields = append(fields, zap.Int("suppressed", suppressed))
-	}
-	s.h.log.Warn("authentication failed", fields...)
+	s.h.log.Warn("authentication failed", append(fields, limit.Suppressed(suppressed))...)
 }
 
 // userExists reports whether a user is defined, even without usable credentials.

@@ -30,6 +30,12 @@ func (a *lookups) Plain(user string) (func(string) bool, bool) {
 	return a.Secrets.Plain(user)
 }
 
+func withPlainUsers(s *setup) {
+	s.credentials = `{"users":[
+		{"username":"alice","authType":"plain","plainPassword":"right"},
+		{"username":"bob","authType":"plain","plainPassword":"right"}]}`
+}
+
 // tryPlain attempts a PLAIN login on a new connection.
 func (r *fixture) tryPlain(user, password string) *message.SaslAuthenticateResponse {
 	r.t.Helper()
@@ -46,9 +52,7 @@ func (r *fixture) tryPlain(user, password string) *message.SaslAuthenticateRespo
 // the limiter refills. Other users are not affected.
 func TestTooManyFailedLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, func(s *setup) {
-			s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"right"},{"username":"bob","authType":"plain","plainPassword":"right"}]}`
-		})
+		r := newFixture(t, withPlainUsers)
 		count := &lookups{Secrets: r.Secrets}
 		r.Secrets = count
 		for range 20 {
@@ -100,9 +104,7 @@ func TestTooManyFailuresDuringALogin(t *testing.T) {
 // it. The errors do not reveal who those users are.
 func TestAddressLimitExemptsKnownUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, func(s *setup) {
-			s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"right"},{"username":"bob","authType":"plain","plainPassword":"right"}]}`
-		})
+		r := newFixture(t, withPlainUsers)
 		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
 			t.Fatalf("alice: %s", got.ErrorCode)
 		}
@@ -132,11 +134,63 @@ func TestAddressLimitExemptsKnownUsers(t *testing.T) {
 	})
 }
 
-// Failures are logged once per address and 10 s. Only the names of existing users are
-// included.
-func TestFailedLoginsAreLogged(t *testing.T) {
+// A malformed login is no guess. It blocks neither its user nor the others at its address.
+func TestMalformedLoginsBlockNobody(t *testing.T) {
+	for name, tt := range map[string]struct {
+		mechanism string
+		tokens    []string
+	}{
+		"empty password":    {auth.Plain, []string{"\x00alice\x00"}},
+		"empty name":        {auth.Plain, []string{"\x00\x00right"}},
+		"another user's ID": {auth.Plain, []string{"bob\x00alice\x00right"}},
+		"no SCRAM name":     {auth.ScramSHA256, []string{"n,,n=,r=abc"}},
+		"no SCRAM proof":    {auth.ScramSHA256, []string{"n,,n=alice,r=abc", "c=biws"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newFixture(t, withPlainUsers)
+				for range 2 * auth.DefaultFailuresPerIP {
+					c := r.connect(saslListener)
+					handshake(c, 1, tt.mechanism)
+					var got *message.SaslAuthenticateResponse
+					for _, token := range tt.tokens {
+						got = authenticate(c, 2, token)
+					}
+					if got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == errTooManyFailures.Message {
+						t.Fatalf("got %s %q, want a failure with its own cause", got.ErrorCode, deref(got.ErrorMessage))
+					}
+				}
+				for _, user := range []string{"alice", "bob"} {
+					if got := r.tryPlain(user, "right"); got.ErrorCode != kafka.NoError {
+						t.Errorf("%s: %s", user, *got.ErrorMessage)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestWrongScramProofsCountAsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t, withUsers)
+		for _, user := range []string{"alice", "nobody"} {
+			for failures := range 21 {
+				c := r.connect(saslListener)
+				handshake(c, 1, auth.ScramSHA256)
+				nonce, _, _ := strings.Cut(string(authenticate(c, 2, "n,,n="+user+",r=abc").AuthBytes), ",")
+				got := *authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=").ErrorMessage
+				if limited := got == errTooManyFailures.Message; limited != (failures == 20) {
+					t.Errorf("%s after %d failures: %s", user, failures, got)
+				}
+			}
+		}
+	})
+}
+
+// In 10 s, an address gets one line for each existing user, and one for all unknown names.
+func TestFailedLoginsAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t, withPlainUsers)
 		warned := func() []map[string]any {
 			var all []map[string]any
 			for _, line := range r.lines.TakeAll() {
@@ -147,9 +201,15 @@ func TestFailedLoginsAreLogged(t *testing.T) {
 			return all
 		}
 		r.tryPlain("alice", "wrong")
-		r.tryPlain("hunter2-typed-in-the-wrong-place", "alice")
+		r.tryPlain("alice", "wrong")
 		if got := warned(); len(got) != 1 || got[0]["user"] != "alice" || got[0]["mechanism"] != "PLAIN" || got[0]["peer"] != "10.0.0.7:4711" {
 			t.Errorf("got %v", got)
+		}
+		r.tryPlain("bob", "")
+		r.tryPlain("nobody", "wrong")
+		r.tryPlain("nobody-else", "wrong")
+		if got := warned(); len(got) != 2 || got[0]["user"] != "bob" || got[1]["unknown_user"] != true {
+			t.Errorf("got %v, want a line for bob and one for the unknown names", got)
 		}
 		time.Sleep(10 * time.Second)
 		r.tryPlain("hunter2-typed-in-the-wrong-place", "alice")
@@ -162,6 +222,7 @@ func TestFailedLoginsAreLogged(t *testing.T) {
 // An unknown user name may be a password, so it is not logged at any level.
 func TestUnknownNamesAreNotLogged(t *testing.T) {
 	r := newFixture(t, withUsers)
+	r.tryPlain("hunter2", "")
 	for range 25 {
 		r.tryPlain("hunter2", "x")
 	}
