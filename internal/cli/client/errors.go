@@ -17,6 +17,9 @@ import (
 	"kaasd/internal/cli/exit"
 )
 
+// advertisedHint explains a failed dial after the bootstrap address has responded.
+const advertisedHint = "check that this broker is running, and that its advertised.listeners can be reached from here"
+
 // RequestError classifies the result of a request as success (nil), a rejection
 // or a missing response.
 func (c *Cluster) RequestError(request string, err error) error {
@@ -34,7 +37,11 @@ func (c *Cluster) RequestError(request string, err error) error {
 	}
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
-		if !isDialError(err) && !errors.Is(err, context.Canceled) {
+		switch {
+		case errors.Is(err, context.Canceled):
+		case isDialError(err):
+			err = fmt.Errorf("%w (%s)", err, advertisedHint)
+		default:
 			err = fmt.Errorf("%w (%s)", err, LimitHint)
 		}
 		return exit.Errorf(exit.Unreachable, "%s did not respond to %s: %w", c.Address, request, err)

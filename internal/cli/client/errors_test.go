@@ -122,3 +122,18 @@ func TestCertificateWithoutNamesDoesNotBlameCA(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestOnlyAFailedDialSuggestsAdvertisedListeners(t *testing.T) {
+	for cause, want := range map[error]bool{
+		&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}: true,
+		&net.OpError{Op: "dial", Err: &net.DNSError{}}:      true,
+		&net.OpError{Op: "dial", Err: context.Canceled}:     false,
+		&net.OpError{Op: "read", Err: syscall.ECONNRESET}:   false,
+	} {
+		err := new(Cluster).RequestError("Metadata", cause)
+		checkError(t, err, exit.Unreachable, cause.Error())
+		if got := strings.Contains(err.Error(), "advertised.listeners"); got != want {
+			t.Errorf("got %q, want the hint: %t", err, want)
+		}
+	}
+}
