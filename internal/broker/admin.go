@@ -91,7 +91,11 @@ func (b *Broker) clusterCheck() admin.Check {
 	if b.opened.Load() && b.cluster.Serving() {
 		return admin.Check{Name: "cluster", OK: true}
 	}
-	return admin.Check{Name: "cluster", Detail: "the broker is not registered in etcd or cannot renew its lease"}
+	detail := "the broker is not registered in etcd or cannot renew its lease"
+	if delay := b.cfg.Cluster.JoinDelay; delay > 0 && !b.serving.Load() {
+		detail += fmt.Sprintf(" (a starting broker first waits for cluster.join.delay=%v)", delay)
+	}
+	return admin.Check{Name: "cluster", Detail: detail}
 }
 
 func (b *Broker) recoveryCheck() admin.Check {

@@ -40,6 +40,8 @@ type testCluster struct {
 	log      *zap.Logger
 	warnings *observer.ObservedLogs // of all brokers
 
+	joinDelay time.Duration // of the brokers that start from now on
+
 	mu      sync.Mutex // also guards the mutable fields of the brokers
 	brokers map[kafka.BrokerID]*testBroker
 	topics  []Topic
@@ -102,7 +104,7 @@ func (c *testCluster) run(r registry.Broker) *testBroker {
 	b.route.Store(newRoute(peer.Answered))
 	b.Member = New(Options{
 		KV: b.link, Identity: c.identity, Self: r.ID, Lease: c.lease, LeaveTimeout: 2 * lease, GroupLog: orders.ID,
-		SelfCheck: func() error { return nil }, Hold: c.hold,
+		SelfCheck: func() error { return nil }, Hold: c.hold, JoinDelay: c.joinDelay,
 		Describe: b.describe, Catalog: b, Logs: b, Health: b, Maintain: func(ctx context.Context, _ kv.Cond) { <-ctx.Done() },
 	}, c.log, prometheus.NewRegistry())
 	ctx, cancel := context.WithCancel(c.t.Context())
