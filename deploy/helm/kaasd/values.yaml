@@ -14,6 +14,7 @@ fullnameOverride: ""
 # In cluster mode, cluster.fixedAddresses selects the default, and advertised must use $(POD_INDEX).
 # With service, a listener gets its own Service, and in cluster mode also one for each broker.
 # Its keys are type, annotations, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges.
+# If each broker has a load balancer with health checks, set cluster.join.delay in config; see docs/proxies.md.
 listeners:
   client:
     port: 9092
@@ -126,6 +127,7 @@ http:
 
 # These replace the broker's probes. A kubelet sends no client certificate, so if web.yml
 # requires one, set both to {tcpSocket: {port: http}}. Basic authentication needs no change.
+# The chart adds the cluster.join.delay of config to their initialDelaySeconds.
 livenessProbe: {}
 readinessProbe: {}
 

@@ -27,6 +27,7 @@ func TestKubernetes(t *testing.T) {
 	t.Run("user is throttled and revoked", c.testUserLifecycle)
 	t.Run("ACLs", c.testACLs)
 	t.Run("Services and scheduling", c.testServices)
+	t.Run("join delay", c.testJoinDelay)
 	t.Run("service account login", c.testServiceAccountLogin)
 	t.Run("TLS with policy and monitoring", c.testFullValues)
 	t.Run("existing Secret and restart", c.testWithoutSync)

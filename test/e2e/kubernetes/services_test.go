@@ -112,3 +112,25 @@ func (c *cluster) testFixedAddresses(t *testing.T) {
 		t.Errorf("stopped brokers (-want +got):\n%s", diff)
 	}
 }
+
+func (c *cluster) testJoinDelay(t *testing.T) {
+	const (
+		advice = "Set cluster.join.delay"
+		delay  = `config.cluster\.join\.delay=1m5s`
+		probes = "readinessProbe.tcpSocket.port=http,livenessProbe.tcpSocket.port=http,livenessProbe.initialDelaySeconds=5"
+	)
+	values := valuesFile(t, servicesValues)
+	for set, counts := range map[string]map[string]int{
+		"listeners.lb.service.type=ClusterIP": {advice: 0},
+		probes:                                {advice: 1, "initialDelaySeconds": 1, "initialDelaySeconds: 5\n": 1},
+		delay:                                 {advice: 0, "initialDelaySeconds": 0, "cluster.join.delay: 1m5s": 1},
+		probes + "," + delay:                  {"initialDelaySeconds: 65\n": 1, "initialDelaySeconds: 70\n": 1},
+	} {
+		out := harness.Run(t, c.helm(t, "install", "delayed", chart, "--dry-run=client", "--values", values, "--set", set))
+		for text, want := range counts {
+			if got := strings.Count(out, text); got != want {
+				t.Errorf("--set %s: got %q %d times, want %d", set, text, got, want)
+			}
+		}
+	}
+}

@@ -147,3 +147,15 @@ http.config.file: /etc/kaasd/http/web.yml
 {{- end -}}
 {{- if $name }}true{{ end -}}
 {{- end }}
+
+{{/* A probe from the values, which starts later by cluster.join.delay. A TCP probe would otherwise report
+a waiting broker as ready, and a rollout would stop the next one. Takes a list: the root context and the probe. */}}
+{{- define "kaasd.customProbe" -}}
+{{- $probe := last . | deepCopy -}}
+{{- with get (first .).Values.config "cluster.join.delay" -}}
+  {{- /* Helm can parse a duration only by adding it to a date. */ -}}
+  {{- $seconds := toDate "2006Z07" "1970Z" | mustDateModify (toString . | nospace) | unixEpoch -}}
+  {{- $_ := add $seconds $probe.initialDelaySeconds | set $probe "initialDelaySeconds" -}}
+{{- end -}}
+{{- toYaml $probe -}}
+{{- end }}

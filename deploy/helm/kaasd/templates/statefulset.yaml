@@ -58,10 +58,10 @@ spec:
             {{- range $name, $listener := .Values.listeners }}
             - {name: {{ quote $name }}, containerPort: {{ .port }}}
             {{- end }}
-          # /livez succeeds during recovery, so no startup probe is needed.
+          # /livez succeeds during recovery and cluster.join.delay, so no startup probe is needed.
           livenessProbe:
             {{- with .Values.livenessProbe }}
-            {{- toYaml . | nindent 12 }}
+            {{- include "kaasd.customProbe" (list $ .) | nindent 12 }}
             {{- else }}
             httpGet: {path: /livez, port: http, scheme: {{ .Values.http.scheme }}}
             timeoutSeconds: 5
@@ -69,7 +69,7 @@ spec:
             {{- end }}
           readinessProbe:
             {{- with .Values.readinessProbe }}
-            {{- toYaml . | nindent 12 }}
+            {{- include "kaasd.customProbe" (list $ .) | nindent 12 }}
             {{- else }}
             httpGet: {path: /readyz, port: http, scheme: {{ .Values.http.scheme }}}
             periodSeconds: 2
