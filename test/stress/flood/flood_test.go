@@ -117,7 +117,7 @@ func TestStallUntilTheEndCountsForEachOverdueRequest(t *testing.T) {
 				_, _ = theirs.Write(frameOf(make([]byte, 4))) // the client reports a failure
 			}
 		}()
-		w, err := session{nc: ours, reader: bufio.NewReader(ours)}.produceAll(frameOf(make([]byte, 8)), signals)
+		w, err := session{nc: ours, reader: bufio.NewReader(ours), timeout: requestTimeout}.produceAll(frameOf(make([]byte, 8)), signals)
 		if got := w.percentile(99); err != nil || got < 3*time.Second {
 			t.Errorf("got a p99 of %v and error %v, want almost 4 s", got, err)
 		}

@@ -57,7 +57,8 @@ func runTrickle(o options, a attack, dir string) error {
 	if err != nil {
 		return fmt.Errorf("a request of 1 MB, which must be served in %v: %w", a.trickle.bound, err)
 	}
-	fmt.Printf("\n%s: %s was served after %.0f s, of %.0f allowed\n", a.name, a.description, took.Seconds(), a.trickle.bound.Seconds())
+	fmt.Printf("\n%s: %s was served after %.0f s, of %.0f allowed (%s)\n",
+		a.name, a.description, took.Seconds(), a.trickle.bound.Seconds(), a.defense)
 	return broker.stop()
 }
 
