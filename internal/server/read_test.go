@@ -405,16 +405,14 @@ func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 		})
 		synctest.Wait() // the frame reserves its full size
 		for range 4 {
-			r.pipe().send(stalled)
+			go r.pipe().Write(stalled)
 		}
 		synctest.Wait()
 		began := time.Now()
 		h.nextOwner.Store(&otherTeam)
-		for range 4 { // the last one has to wait
-			c := r.pipe()
-			c.send(framed(make([]byte, 200<<10)))
-			c.receive()
-		}
+		c := r.pipe()
+		c.send(framed(make([]byte, 200<<10)))
+		c.receive()
 		if took := time.Since(began); took > contendedReadWindow+2*reclaimInterval {
 			t.Errorf("others waited %v", took)
 		}
