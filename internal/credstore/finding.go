@@ -20,6 +20,7 @@ const (
 	UnknownQuota             // an ignored field that was meant as a quota
 	IgnoredACLs              // an ignored field that was meant as ACLs
 	UnmatchedACL             // a rule whose name may match nothing
+	MistypedName             // a username with characters that were probably not meant
 )
 
 // Finding is a problem in a file. It never contains a secret.

@@ -143,3 +143,15 @@ func TestEveryBudgetIsEnforced(t *testing.T) {
 		}
 	}
 }
+
+func TestMistypedUserNameIsKeptWithAWarning(t *testing.T) {
+	for name, want := range map[string]bool{" alice ": true, "alice\u200b": true, "alice": false, "CN=Al Ice,O=x": false} {
+		s, warnings, err := Parse(fmt.Appendf(nil, `{"version":1,"users":[{"username":"%s","authType":"tls","tlsCN":"a"}]}`, name))
+		if err != nil || s.Users[name] == nil {
+			t.Fatalf("%q: got %v, want a user with that name", name, err)
+		}
+		if got := strings.Contains(fmt.Sprint(warnings), "includes a space or an invisible character"); got != want {
+			t.Errorf("%q: got the warnings %v, want one about the name: %t", name, warnings, want)
+		}
+	}
+}
