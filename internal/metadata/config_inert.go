@@ -29,7 +29,7 @@ var inertTopicProperties = []*Property{
 	{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", check: only("false", "dead-letter topics are not supported"),
 		Doc: "Must be false: dead-letter topics are not supported."},
 	{Name: "file.delete.delay.ms", Type: Long, Default: "60000",
-		sources: []source{{"log.segment.delete.delay.ms", 1}}, Doc: "No effect: segment files are deleted without delay."},
+		sources: []source{{"log.segment.delete.delay.ms", 1}}, Doc: "No effect: segment files are removed gradually."},
 	{Name: "follower.replication.throttled.replicas", Type: List, check: checkReplicaList, Doc: docReplication},
 	{Name: "internal.segment.bytes", Type: Int, NoDefault: true, Doc: "No effect: use segment.bytes."},
 	{Name: "leader.replication.throttled.replicas", Type: List, check: checkReplicaList, Doc: docReplication},
