@@ -49,6 +49,7 @@ func (n singleNode) open(ctx context.Context) error {
 	}
 	b.followMetadata()
 	b.partitions.DelayLargeDeletion(o.RetentionInterval)
+	store.WarnIfTotalDoesNotFit(b.cfg.Storage.TotalRetention)
 	n.setDiskBudget()
 	if err := b.openGroups(); err != nil {
 		return err

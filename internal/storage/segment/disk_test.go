@@ -182,3 +182,49 @@ func TestInMemoryStoreIsBounded(t *testing.T) {
 		s.work.Wait()
 	}
 }
+
+func TestTotalWarnsIfOldSegmentsLeaveTooLittleRoom(t *testing.T) {
+	size := numbered(0).Size()
+	total := 64 * size
+	for _, test := range []struct {
+		name                    string
+		totalWhileWriting, free int64
+		want                    int
+	}{
+		{"one old segment", 0, 50 * size, 1},
+		{"room for the whole total", 0, 70 * size, 0},
+		{"segments under the total", total, 50 * size, 0},
+	} {
+		c := vfs.NewCrash("/data")
+		o := testOptions(c, "/data")
+		o.DiskReserve = 0
+		config := (&workload{flush: storage.FlushInterval}).config()
+		config.SegmentBytes = 1 << 30
+		config.Total = &storage.Total{}
+		config.Total.Bytes.Store(test.totalWhileWriting)
+		core, logs := observer.New(zap.WarnLevel)
+		open := func() (*Store, storage.Log) {
+			s, err := Open(o, zap.New(core), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s, openLog(t, s, config)
+		}
+		s, l := open()
+		for i := range 50 {
+			if _, err := l.Append(numbered(i), noon); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stop(t, s)
+
+		config.Total.Bytes.Store(total)
+		s, _ = open()
+		c.SetFree(test.free)
+		s.WarnIfTotalDoesNotFit(total)
+		stop(t, s)
+		if got := logs.FilterMessageSnippet("writes can be rejected").Len(); got != test.want {
+			t.Errorf("%s: got %d warnings, want %d", test.name, got, test.want)
+		}
+	}
+}

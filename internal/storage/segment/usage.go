@@ -4,11 +4,47 @@ import (
 	"context"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/fatal"
 )
 
 // totalAdvice ends each warning about a full disk.
-const totalAdvice = "; log.retention.total.bytes or a tenant's total_retention prevents this"
+const totalAdvice = "; log.retention.total.bytes or a tenant's total_retention bounds the topics, " +
+	"except for exempt ones and segments from before the total"
+
+// WarnIfTotalDoesNotFit warns if the disk can fill before the broker's total retention deletes enough.
+// A log exceeds its share by up to one segment, and one from before the total can be the whole log.
+// Call it once the logs have their configs.
+func (s *Store) WarnIfTotalDoesNotFit(total int64) {
+	free, reserve, err := s.FreeSpace()
+	if err != nil || total == 0 {
+		return
+	}
+	growth := total
+	for _, l := range s.all() {
+		if c := l.cfg.Load(); c == nil || c.Total == nil || c.Total.Bytes.Load() == 0 {
+			continue
+		}
+		size := l.Size()
+		meanSegment := size / int64(max(l.segmentCount(), 1))
+		growth += meanSegment - size
+	}
+	if growth > free-reserve {
+		s.log.Warn("writes can be rejected before log.retention.total.bytes deletes old segments (enlarge the disk, or lower the total)",
+			zap.Int64("needed_bytes", growth), zap.Int64("free_bytes", free), zap.Int64("reserve_bytes", reserve))
+	}
+}
+
+// segmentCount does not load the log.
+func (l *Log) segmentCount() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == nil && l.checkpointed != nil {
+		return len(l.checkpointed.bases)
+	}
+	return len(l.segments())
+}
 
 // countUsage updates the tenant's account without loading the log. The caller holds mu.
 func (l *Log) countUsage() {
