@@ -16,7 +16,7 @@ func TestTeamsShareATopic(t *testing.T) {
 	const add = "tenant set ads --imports clicks=web.events"
 	ads.wantError(add, exit.Rejected, "--self-service")
 	b.want("tenant set ads --self-service", `able to import .*User:ads .*web\.events`)
-	ads.want(add, `user ads would gain read, describe rights on topic web\.events`)
+	ads.want(add, `user ads will now gain read, describe rights on topic web\.events`)
 	ads.want("topic consume clicks --group g", "record")
 	web.must("topic produce events")
 	ads.want("group describe g", `clicks +0 +1 +2 +1`)

@@ -152,7 +152,7 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	shop.must("acl add --user guest --operation read --topic *")
 	shop.addUser("shop.app").want("topic consume orders", "record")
 	shop.want("tenant describe", `namespace +true`, `partitions +1`, `shop\.app`)
-	b.want("tenant list", `NAMESPACE\nbank .* no\nshop .* yes\n`)
+	b.want("tenant list", `NAMESPACE .*\nbank .* no .*\nshop .* yes `)
 
 	// A tenant with prefixed names becomes a namespace without a copy, and can go back.
 	b.wantWithout("tenant set bank --namespace --dry-run", "would lose")

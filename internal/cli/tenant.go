@@ -36,6 +36,11 @@ func (a *app) withTenants(ctx context.Context, o client.Options, run func(*clien
 	if err != nil {
 		return err
 	}
+	for _, t := range tenants.Sorted() {
+		if t.Unreadable != nil {
+			a.note("warning: %v", t.Unreadable)
+		}
+	}
 	return run(cluster, tenants)
 }
 
@@ -65,7 +70,7 @@ func (a *app) listTenants(tenants tenantadmin.Tenants) error {
 		a.note("no tenants (create one with kaasd tenant create NAME --namespace)")
 		return nil
 	}
-	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE", "NAMESPACE"}}
+	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE", "NAMESPACE", "TOTAL RETENTION"}}
 	for _, t := range tenants.Sorted() {
 		row := []string{t.Name}
 		for _, key := range []string{"users", "prefix", "produce", "fetch", "max_storage"} {
@@ -75,7 +80,8 @@ func (a *app) listTenants(tenants tenantadmin.Tenants) error {
 		if t.Names != nil {
 			namespace = "yes"
 		}
-		rows = append(rows, append(row, cmp.Or(t.Configs["mode"], "enforce"), namespace))
+		total := tenantValue(stored.KeyTotalRetention, t.Configs[stored.KeyTotalRetention])
+		rows = append(rows, append(row, cmp.Or(t.Configs["mode"], "enforce"), namespace, cmp.Or(total, "-")))
 	}
 	output.Table(a.out, "", rows)
 	return nil
@@ -114,6 +120,9 @@ func newTenantExport(a *app) *cobra.Command {
 func (a *app) exportTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
 	var exported []*stored.Tenant
 	for _, t := range tenants.Sorted() {
+		if t.Unreadable != nil { // applying the file would remove the keys that it lacks
+			return t.Unreadable
+		}
 		clean, stale, err := t.WithoutStaleRestrictions()
 		if err != nil {
 			return err

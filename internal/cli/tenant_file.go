@@ -63,7 +63,7 @@ func (a *app) printFileDifferences(t *stored.Tenant, file *tenantadmin.FileCompa
 	}
 	a.printLine("")
 	if len(file.Differences)+len(file.Kept) == 0 {
-		a.printLine("its keys are as the tenant file declares them")
+		a.printLine("tenant %s matches the tenant file", t.Name)
 	}
 	for _, name := range file.Kept {
 		key, _ := stored.FindKey(stored.Keys, name)

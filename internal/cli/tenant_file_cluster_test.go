@@ -39,14 +39,14 @@ func TestTenantFileInACluster(t *testing.T) {
 	// An outdated copy restores nothing, even on the controller.
 	controller := c.Broker(1).Member().Controller().Leader
 	copyTo(first, controller)
-	b.awaitList(`NAMESPACE\nshop +shop .*\n.*has another tenant file`)
+	b.awaitList(`RETENTION\nshop +shop .*\n.*has another tenant file`)
 	c.Stop(controller)
 	b.address = c.Brokers()[0].SASL
 
 	// Each broker coordinates some of these groups, and the next controller must find them all.
 	b.must("topic create t")
 	entries := []string{"name: shop, users: [shop], produce: 1MiB"}
-	want := `NAMESPACE\nshop +shop +shop\. +1MiB.*\n`
+	want := `RETENTION\nshop +shop +shop\. +1MiB.*\n`
 	for i := range 6 {
 		b.must(fmt.Sprintf("group reset t%d.g --topic t --to earliest --yes", i))
 		entries = append(entries, fmt.Sprint("name: t", i))

@@ -73,14 +73,14 @@ func (b sharedBroker) awaitList(pattern string) string {
 }
 
 const (
-	nothingPending   = `(yes|no)\n$`
+	nothingPending   = `(yes|no) +\S+\n$`
 	finishingCommand = `.*run kaasd (.*)\)`
 )
 
 func TestTenantFileKeepsWhatTheAPIHasSet(t *testing.T) {
 	t.Parallel()
 	b := startDeclaring(t, "name: shop, namespace: true, produce: 20MiB", "name: ads")
-	b.want("tenant describe shop", `admins +shop\n`, "as the tenant file declares")
+	b.want("tenant describe shop", `admins +shop\n`, "matches the tenant file")
 	b.check(b.connect().AlterClusterConfigs(t.Context(), client.Configs{"kaasd.tenant.shop.produce": new("1MiB")}, false))
 	b.declare("name: shop, namespace: true, produce: 20MiB, fetch: 7MiB", "name: ads")
 	b.restart()
@@ -149,7 +149,7 @@ func TestTenantFileTakesDeclaredLoginsButDivertsNone(t *testing.T) {
 	b.replace("credentials.json", edit.Replace(string(text)))
 	b.declare("name: ads", "name: shop, namespace: true", "name: legacy, namespace: true")
 	b.restart()
-	b.want("tenant describe shop", "as the tenant file declares")
+	b.want("tenant describe shop", "matches the tenant file")
 	b.must(b.awaitList(`tenant legacy is pending: .*invoices` + finishingCommand))
 	b.awaitList(nothingPending)
 }

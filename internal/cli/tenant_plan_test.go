@@ -49,7 +49,8 @@ func TestDivertingAConnectedProducerNeedsItsOwnFlag(t *testing.T) {
 	if after := b.must("tenant export"); after != before {
 		t.Errorf("got %s, want %s", after, before)
 	}
-	b.want(join+" --redirect", "note: "+meaning, "user legacy would lose write, describe rights on topic invoices",
+	b.want(join+" --redirect", "note: .*invoices will now change its meaning",
+		"user legacy will now lose write, describe rights on topic invoices",
 		"warning: restart the redirected clients")
 }
 
@@ -124,7 +125,7 @@ func TestLeavingUserIsNamedWithItsACLs(t *testing.T) {
 	ads := b.createTenant("ads", "--users ads,kim --access acl")
 	ads.must("topic create ads.t")
 	ads.must("acl add --user kim --operation read --topic ads.t")
-	const keeps = "user kim would leave tenant ads, but keep "
+	const keeps = "user kim will now leave tenant ads, but keep "
 	b.want("tenant set ads --users ads", keeps+`acl allow User:kim from \* to read topic ads\.t \(literal\)`,
 		keeps+`read, describe rights on topic ads\.t`)
 }
@@ -200,9 +201,9 @@ func TestAdminSeesTheEffectsOfItsOwnKeys(t *testing.T) {
 	shop := b.createTenant("shop", "--namespace --self-service")
 	shop.addUser("shop.reader")
 	shop.must("topic create orders")
-	shop.want("tenant set shop --restricted shop.reader", `user shop\.reader would lose all rights on topic orders\n`)
+	shop.want("tenant set shop --restricted shop.reader", `user shop\.reader will now lose all rights on topic orders\n`)
 	shop.want("tenant set shop --protected orders",
-		"user shop and others that this login may not describe would lose delete rights on topic orders\n")
+		"user shop and others that this login may not describe will now lose delete rights on topic orders\n")
 }
 
 // onRequest is a kgo.HookBrokerWrite.

@@ -85,6 +85,7 @@ func (t *topicAlter) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	t.noteEffects(ctx, cluster, name, changes)
+	t.noteEndedExemption(ctx, cluster, name, changes)
 	apply, err := t.approveChanges(cluster, name, changes)
 	if err != nil {
 		return err

@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/input/configunit"
 )
@@ -82,6 +85,55 @@ func (t *topicAlter) noteExcess(ctx context.Context, cluster *client.Cluster, pa
 		t.note("note: retention will delete up to %s, because retention.bytes limits each partition to %s",
 			bytesize.Approx(float64(excess)), bytesize.Format(float64(limit)))
 	}
+}
+
+// noteEndedExemption says if the changes put the topic under a total retention.
+func (t *topicAlter) noteEndedExemption(ctx context.Context, cluster *client.Cluster, name string, changes []topicChange) {
+	totals, _ := cluster.TopicTotals(ctx, name)
+	total := totals[name]
+	if total == nil || total.Covers() || total.Observed {
+		return
+	}
+	policy, own := configsAfter(ctx, cluster, name, changes)
+	if !total.WithConfigs(policy, own).Covers() {
+		return
+	}
+	t.note("note: topic %s loses its exemption from %s, which can then delete its records and those of other large topics "+
+		"(keep it exempt with --config retention.bytes=-1)", name, total)
+	topics, _ := cluster.TopicsWithSizes(ctx)
+	i := slices.IndexFunc(topics, func(topic client.Topic) bool { return topic.Name == name })
+	if i >= 0 && topics[i].Size != nil {
+		t.note("note: topic %s holds %s", name, bytesize.Approx(float64(*topics[i].Size)))
+	}
+	covered, unsized, err := tenantadmin.CoveredBytes(ctx, cluster, *total)
+	if err == nil && len(unsized) == 0 {
+		t.note("note: the total already covers %s in other topics", bytesize.Approx(float64(covered)))
+	}
+}
+
+// configsAfter returns the effective cleanup.policy of a topic after the changes, and its own configs.
+func configsAfter(ctx context.Context, cluster *client.Cluster, name string, changes []topicChange) (string, client.Configs) {
+	const policyKey = "cleanup.policy"
+	current, _ := cluster.TopicConfigs(ctx, name)
+	own := client.Configs{}
+	for _, c := range current {
+		if c.Source == "topic" {
+			own[c.Key] = &c.Value
+		}
+	}
+	for _, c := range changes {
+		own[c.Key] = c.New
+	}
+	policy, isListed := own[policyKey]
+	switch {
+	case !isListed:
+		return client.FindConfig(current, policyKey).Value, own
+	case policy != nil:
+		return *policy, own
+	}
+	// The policy returns to the broker's value, which a new topic shows.
+	defaults, _ := cluster.ValidateTopic(ctx, client.Topic{Name: name + "-defaults", Partitions: 1, Replicas: -1}, nil)
+	return cmp.Or(defaults[policyKey], "delete"), own
 }
 
 // countOffsets is an upper bound for the records: compacted ones and transaction markers count too.

@@ -76,6 +76,50 @@ func TestTotalRetentionThatCouldEraseATeamNeedsItsFlag(t *testing.T) {
 	b.want("tenant set shop --max-storage 1500MiB", "warning: total_retention: .* more than half of max_storage")
 }
 
+func TestFirstTotalWarnsIfOldSegmentsCanReachTheLimit(t *testing.T) {
+	t.Parallel()
+	b := startShared(t, onDisk(t))
+	b.createTenant("shop", "")
+	b.createWithMiB("shop.t", 20, "--partitions 4")
+	const set = "tenant set shop --total-retention 16MiB --delete-data"
+	const warning = `warning: writes of tenant shop can be rejected: .* need 36\.0 MiB .* max_storage is 32\.0 MiB`
+	b.wantWithout(set+" --dry-run", "warning")
+	b.wantWithout(set+" --max-storage 37MiB --dry-run", "warning")
+	b.want(set+" --max-storage 32MiB --dry-run", warning, "shop would delete its oldest")
+	b.want(set+" --max-storage 32MiB", warning, "shop will now delete its oldest")
+}
+
+func TestAlterSaysThatAnExemptionFromATotalEnds(t *testing.T) {
+	t.Parallel()
+	underEachTotal(t, func(b sharedBroker) {
+		b.createWithMiB("shop.other", 1, "")
+		b.createWithMiB("shop.t", 2, "--config retention.ms=-1")
+		b.must("topic create shop.t-changelog --config retention.ms=-1")
+		b.must("topic create shop.sized --config retention.bytes=-1")
+		b.must("topic create shop.table --config cleanup.policy=compact")
+		for change, want := range map[string]bool{
+			"t --delete-config retention.ms":                           true,
+			"sized --delete-config retention.bytes":                    true,
+			"table --config cleanup.policy=delete":                     true,
+			"table --delete-config cleanup.policy":                     true,
+			"t --config retention.ms=365d --config retention.bytes=-1": false,
+			"t-changelog --config retention.ms=365d":                   false,
+			"table --config retention.ms=365d":                         false,
+			"other --config retention.ms=365d":                         false,
+		} {
+			if out := b.must("topic alter --dry-run shop." + change); strings.Contains(out, "loses its exemption") != want {
+				b.t.Errorf("%s: got %s, want a note: %t", change, out, want)
+			}
+		}
+		notes := []string{`loses its exemption from .*\(19\.1 MiB\).*--config retention.bytes=-1`}
+		if strings.Contains(b.must("topic list"), "MiB") { // the login may see sizes
+			notes = append(notes, `shop.t holds 2\.0 MiB`, `already covers 1\.0 MiB`)
+		}
+		b.want("topic alter shop.t --config retention.ms=365d --yes", notes...)
+		b.want("topic describe shop.t", "counts toward")
+	})
+}
+
 func TestTenantFileWaitsWithATotalRetention(t *testing.T) {
 	t.Parallel()
 	b := startDeclaring(t, "name: shop")
@@ -85,6 +129,7 @@ func TestTenantFileWaitsWithATotalRetention(t *testing.T) {
 	b.wantWithout("tenant export", "total_retention")
 	b.must(b.awaitList("would delete its oldest records" + finishingCommand))
 	b.awaitList(nothingPending)
+	b.want("tenant describe shop", "tenant shop matches the tenant file")
 
 	b.declare("name: shop, total_retention: 100MiB")
 	b.restart()
@@ -116,7 +161,11 @@ func TestCommandsShowWhatATotalRetentionCovers(t *testing.T) {
 	b.addUser("reader").wantWithout("topic describe shop.clicks", "total", "configs are not shown")
 
 	b.must("tenant set shop --max-storage 1MiB")
-	shop.wantError("topic produce clicks", exit.Rejected, "max_storage .*total_retention")
+	shop.wantError("topic produce clicks", exit.Rejected, "max_storage .*exempt topics.* old segments .*raise max_storage")
+	b.want("tenant list", `NAMESPACE +TOTAL RETENTION\nshop .* yes +1GiB\n`)
+	b.must("tenant set shop --unset total-retention")
+	b.want("tenant list", ` yes +-\n`)
+	shop.wantError("topic produce clicks", exit.Rejected, "a total_retention of at most half")
 }
 
 func TestCopyFailsIfATotalRetentionWouldShortenIt(t *testing.T) {
@@ -174,6 +223,10 @@ func TestBrokersTotalRetentionRulesOutTenants(t *testing.T) {
 	b.check(restart(1 << 20))
 	if got := logs.FilterMessageSnippet("more than twice").Len(); got != 1 {
 		t.Errorf("got %d warnings about the size, want 1", got)
+	}
+	b.check(restart(1 << 60))
+	if got := logs.FilterMessageSnippet("writes can be rejected before").Len(); got == 0 {
+		t.Error("got no warning about a total that the disk cannot hold")
 	}
 	wantFormat("1")
 

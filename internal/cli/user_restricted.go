@@ -22,6 +22,8 @@ func (a *app) restrictMember(ctx context.Context, cluster *client.Cluster, user 
 	switch {
 	case t == nil:
 		return exit.Usagef("--restricted: %q would not be a member of a tenant (see kaasd tenant list)", user)
+	case t.Unreadable != nil:
+		return t.Unreadable
 	case t.IsAdmin(user):
 		return exit.Usagef("--restricted: %q is an admin of tenant %s, and an admin cannot be restricted", user, t.Name)
 	case slices.Contains(t.Restricted, user) && !strings.HasSuffix(user, "*"):

@@ -91,7 +91,8 @@ type Pool struct {
 	Stored  bool    // a stored tenant, not a pool of the policy file
 	// IsNamespace is set if members can neither see nor delete names outside the pool's prefix.
 	// Those then count for their creator alone.
-	IsNamespace bool
+	IsNamespace       bool
+	HasTotalRetention bool
 }
 
 // applies reports whether the Ledger checks the pool's limit on r. Package quota enforces

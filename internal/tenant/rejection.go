@@ -209,8 +209,8 @@ func (j *Rejection) log(details []zap.Field) {
 	case j.Observed:
 		l.log.Info("tenant exceeds a limit in observe mode", append(fields, zap.String("key", j.Resource.Key()))...)
 	case j.Cause == Limited:
-		if j.suggestsTotal() {
-			fields = append(fields, zap.String("advice", totalAdvice))
+		if advice := j.storageAdvice(); advice != "" {
+			fields = append(fields, zap.String("advice", advice))
 		}
 		l.log.Warn("request rejected: tenant has reached its limit", append(fields, zap.String("key", j.Resource.Key()))...)
 	case j.Cause == Unfair:
@@ -222,10 +222,17 @@ func (j *Rejection) log(details []zap.Field) {
 	}
 }
 
-const totalAdvice = "a total_retention of at most half of max_storage deletes old records instead"
-
-// suggestsTotal is false for a pool of the policy file, which cannot have a total retention.
-func (j *Rejection) suggestsTotal() bool { return j.Resource == Storage && j.account.isStored() }
+// storageAdvice is empty for a pool of the policy file, which cannot have a total retention.
+func (j *Rejection) storageAdvice() string {
+	switch pool := j.account.pool.Load(); {
+	case j.Resource != Storage || pool == nil || !pool.Stored:
+		return ""
+	case pool.HasTotalRetention:
+		return "its total_retention does not shorten exempt topics, and deletes old segments only after further writes; " +
+			"raise max_storage for a while"
+	}
+	return "a total_retention of at most half of max_storage deletes old records instead"
+}
 
 // Error returns the message for the client. It names no other tenant.
 func (j *Rejection) Error() string {
@@ -238,8 +245,8 @@ func (j *Rejection) Error() string {
 	switch j.Cause {
 	case Limited:
 		text := fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
-		if j.suggestsTotal() {
-			text += " (" + totalAdvice + ")"
+		if advice := j.storageAdvice(); advice != "" {
+			text += " (" + advice + ")"
 		}
 		return text
 	case Unfair:

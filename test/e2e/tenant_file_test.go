@@ -60,7 +60,7 @@ func startDeclaredTeams(t *testing.T, binary string, brokers int) *declaredTeams
 	}
 	harness.Must(t, start())
 	t.Cleanup(func() { s.brokers[0].Kill() })
-	s.await("admin", "tenant list", `\nshop .*no\n$`)
+	s.await("admin", "tenant list", `\nshop .*no +-\n$`)
 	s.kaasd("admin", "topic create invoices hr.pay hr.v2 shop.cards ads.clicks")
 	for _, topic := range []string{"invoices", "hr.pay"} {
 		cmd := s.command("topic produce " + topic + " --command-config admin.properties")
@@ -204,7 +204,7 @@ func (s *declaredTeams) joinAndLeaveNamespaces() {
 	s.await("billing", "topic consume invoices", "record of invoices")
 	s.kaasd("admin", finish)
 	s.declareUser("crm.app", "All", "prefix", "crm.")
-	s.await("crm.app", "tenant describe", "as the tenant file declares")
+	s.await("crm.app", "tenant describe", "matches the tenant file")
 
 	s.declare("ads", "namespace: true, users: [ads], imports: [pay=hr.pay]")
 	s.awaitMetric(formerMembers, 1)
@@ -229,7 +229,7 @@ func (s *declaredTeams) editImports() {
 	s.await("admin", "tenant describe ads", "the tenant file does not set imports, so it stays.*")
 	s.await("ads", "topic consume pay", "record of hr.pay")
 	s.declare("ads", "namespace: true, users: [ads], imports: []")
-	s.await("admin", "tenant describe ads", "as the tenant file declares")
+	s.await("admin", "tenant describe ads", "matches the tenant file")
 }
 
 func (s *declaredTeams) declareExistingTenant() {

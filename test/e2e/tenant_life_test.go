@@ -165,8 +165,8 @@ func (s *oldTeam) becomeNamespace() {
 	harness.Must(s.t, s.write(producer, "invoices", "second"))
 
 	s.run(0, create+" --adopt --redirect", `etl\.invoices instead of invoices`,
-		`user etl\.job would gain write, delete.* on topic etl\.pay`, `user etl\.job would lose write, describe rights on topic invoices`,
-		`etl\.job would leave pool "analytics".* produce 100 KiB/s, max_partitions 3`)
+		`user etl\.job will now gain write, delete.* on topic etl\.pay`, `user etl\.job will now lose write, describe rights on topic invoices`,
+		`etl\.job will now leave pool "analytics".* produce 100 KiB/s, max_partitions 3`)
 	producer.Close()
 	s.run(0, "tenant describe etl", `etl\.job +member`)
 	producer = s.clientOf("etl.job")

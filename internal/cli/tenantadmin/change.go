@@ -44,12 +44,25 @@ func Load(ctx context.Context, c *client.Cluster) (Tenants, error) {
 	}
 	tenants := Tenants{}
 	for name := range keys {
-		tenants[name], err = stored.Load(name, keys[name])
-		if err != nil {
-			return nil, fmt.Errorf("cannot read tenant %s: %s (use the broker's version of kaasd)", name, kafka.MessageOf(err))
-		}
+		tenants[name] = loadReadable(name, keys[name])
 	}
 	return tenants, nil
+}
+
+// loadReadable deletes the keys that this release cannot read, so that one tenant does not stop the
+// commands for all others.
+func loadReadable(name string, keys map[string]string) *stored.Tenant {
+	t, err := stored.Load(name, keys)
+	if err == nil {
+		return t
+	}
+	t = &stored.Tenant{Name: name}
+	if cause, ok := errors.AsType[*stored.KeyError](err); ok && keys[cause.Key] != "" {
+		delete(keys, cause.Key)
+		t = loadReadable(name, keys)
+	}
+	t.Unreadable = fmt.Errorf("cannot read all of tenant %s: %s (use the broker's version of kaasd)", name, kafka.MessageOf(err))
+	return t
 }
 
 var errUnsupported = errors.New("does not support tenants (it is Apache Kafka or another product, or one of its brokers runs kaasd 0.3.0 or earlier)")
@@ -134,6 +147,7 @@ func check(ctx context.Context, c *client.Cluster, changes []Change, o Options) 
 	}
 	if o.Announce != nil {
 		plan.sizes = describeSizes(ctx, c, changes, plan.Effects)
+		plan.proceeds = !o.DryRun && plan.Check(o) == nil
 		o.Announce(plan)
 	}
 	if err := plan.Check(o); err != nil || !plan.hasOldBroker || o.Adopt {
@@ -143,6 +157,11 @@ func check(ctx context.Context, c *client.Cluster, changes []Change, o Options) 
 }
 
 func validate(ctx context.Context, c *client.Cluster, changes []Change) error {
+	for _, change := range changes {
+		if change.Old != nil && change.Old.Unreadable != nil {
+			return change.Old.Unreadable
+		}
+	}
 	configs := configsOf(changes)
 	if len(configs) == 0 {
 		return nil

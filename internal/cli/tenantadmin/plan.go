@@ -20,6 +20,7 @@ type Plan struct {
 	Warnings []string // why it may be incomplete
 
 	hasOldBroker bool
+	proceeds     bool     // the command makes the change next
 	sizes        []string // from describeSizes
 }
 
@@ -155,7 +156,11 @@ func (p Plan) Notes(o Options) (notes []string) {
 		if i == maxNotes {
 			return append(notes, fmt.Sprintf("note: and %d more effects (-o json lists them)", len(allowed)-i))
 		}
-		notes = append(notes, "note: "+e.String())
+		sentence := e.String()
+		if p.proceeds {
+			sentence = e.Applied()
+		}
+		notes = append(notes, "note: "+sentence)
 	}
 	return notes
 }

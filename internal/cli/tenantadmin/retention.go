@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/tenantplan"
 )
 
-// describeSizes returns a note on what the topics hold, for each tenant whose total retention is an effect.
+// describeSizes returns notes on what the topics hold, for each tenant whose total retention is an effect.
 func describeSizes(ctx context.Context, c *client.Cluster, changes []Change, effects []tenantplan.Effect) (notes []string) {
 	listTopics := sync.OnceValues(func() ([]client.Topic, error) { return c.TopicsWithSizes(ctx) })
 	for _, change := range changes {
@@ -24,16 +24,17 @@ func describeSizes(ctx context.Context, c *client.Cluster, changes []Change, eff
 			continue
 		}
 		topics, err := listTopics()
-		notes = append(notes, sizeNote(change.New, topics, err == nil && !effects[i].Names.Hidden))
+		notes = append(notes, sizeNotes(change, topics, err == nil && !effects[i].Names.Hidden)...)
 	}
 	return notes
 }
 
-func sizeNote(t *stored.Tenant, all []client.Topic, isComplete bool) string {
+func sizeNotes(change Change, all []client.Topic, isComplete bool) []string {
+	t := change.New
 	topics := slices.DeleteFunc(slices.Clone(all), func(topic client.Topic) bool { return !t.Owns(topic.Name) })
 	if !isComplete || slices.ContainsFunc(topics, func(topic client.Topic) bool { return topic.Size == nil }) {
-		return fmt.Sprintf("warning: cannot tell what the topics of tenant %s hold "+
-			"(that needs their leaders, and Describe on them and on the cluster)", t.Name)
+		return []string{fmt.Sprintf("warning: cannot tell what the topics of tenant %s hold "+
+			"(that needs their leaders, and Describe on them and on the cluster)", t.Name)}
 	}
 	slices.SortStableFunc(topics, func(a, b client.Topic) int { return cmp.Compare(*b.Size, *a.Size) })
 	var sum int64
@@ -42,7 +43,17 @@ func sizeNote(t *stored.Tenant, all []client.Topic, isComplete bool) string {
 		sum += *topic.Size
 		sizes = append(sizes, topic.Name+" "+tenant.Storage.Format(*topic.Size))
 	}
-	return fmt.Sprintf("note: the topics of tenant %s hold %s: %s", t.Name, tenant.Storage.Format(sum), output.Some(sizes))
+	format := tenant.Storage.Format
+	notes := []string{fmt.Sprintf("note: the topics of tenant %s hold %s: %s", t.Name, format(sum), output.Some(sizes))}
+
+	// A segment from before the total stays until newer ones hold its partition's share.
+	isFirst := change.Old.EnforcedRetention() == 0 || change.Old.Prefix != t.Prefix
+	needed := sum + t.TotalRetention
+	if limit := t.Max[tenant.Storage]; isFirst && limit > 0 && needed > limit {
+		notes = append(notes, fmt.Sprintf("warning: writes of tenant %s can be rejected: until its old segments have gone, it can need %s "+
+			"(what it holds plus the total), but its max_storage is %s (raise or unset that for now)", t.Name, format(needed), format(limit)))
+	}
+	return notes
 }
 
 // CoveredBytes returns what the topics under a total hold. A tenant's status counts all of them. Without

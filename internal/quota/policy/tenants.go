@@ -19,6 +19,7 @@ func (p *Policy) Tenants() tenant.Policy {
 			topics.add(i, pool.Topics)
 		} else {
 			pools[i].IsNamespace = pool.Stored.Names != nil
+			pools[i].HasTotalRetention = pool.Stored.TotalRetention > 0
 		}
 	}
 	clients, exempt := NewPoolIndex(p), p.Exempt

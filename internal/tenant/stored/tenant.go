@@ -29,6 +29,8 @@ type Tenant struct {
 	FromFile map[string]string
 	// Written holds the keys of an entry as its file has them, without defaults. It is not stored.
 	Written map[string]string
+	// Unreadable is set if a command has left out keys that only a later release can read. It is not stored.
+	Unreadable error
 
 	patterns              []pattern // Users without those that another covers
 	restricted, protected index
