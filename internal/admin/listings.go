@@ -31,6 +31,8 @@ type Topic struct {
 	CleanupPolicy  string `json:"cleanup_policy"`
 	RetentionMs    int64  `json:"retention_ms"`    // -1: unlimited
 	RetentionBytes int64  `json:"retention_bytes"` // of each partition; -1: unlimited
+	// TotalRetentionBytes is the total retention that can delete the topic's records sooner.
+	TotalRetentionBytes int64 `json:"total_retention_bytes,omitempty"`
 	// ReceivedBytes and SentBytes count record bytes since the broker started. They are
 	// nil if the topic has no metric series of its own.
 	ReceivedBytes *int64 `json:"received_bytes,omitempty"`
@@ -89,7 +91,8 @@ func sumTopic(copies []Topic) Topic {
 	sum := copies[0]
 	for _, t := range copies[1:] {
 		sum.SizeBytes += t.SizeBytes
-		sum.RetentionBytes = cmp.Or(sum.RetentionBytes, t.RetentionBytes) // a broker of 0.5.0 does not report it
+		sum.RetentionBytes = cmp.Or(sum.RetentionBytes, t.RetentionBytes)                // a broker of 0.5.0 does not report it
+		sum.TotalRetentionBytes = cmp.Or(sum.TotalRetentionBytes, t.TotalRetentionBytes) // likewise for 0.9.0
 		if t.ReceivedBytes != nil && t.SentBytes != nil {
 			sum.ReceivedBytes = new(valueOrZero(sum.ReceivedBytes) + *t.ReceivedBytes)
 			sum.SentBytes = new(valueOrZero(sum.SentBytes) + *t.SentBytes)

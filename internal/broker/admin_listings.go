@@ -21,6 +21,9 @@ func (b *Broker) topicStatus() []admin.Topic {
 		if age := t.Settings.Log.RetentionAge; age >= 0 {
 			topics[i].RetentionMs = age.Milliseconds()
 		}
+		if total := image.TotalOf(t); total.Covers() && !total.Observed {
+			topics[i].TotalRetentionBytes = total.Bytes
+		}
 		if received, sent, ok := b.partitions.Traffic(t); ok {
 			topics[i].ReceivedBytes, topics[i].SentBytes = &received, &sent
 		}

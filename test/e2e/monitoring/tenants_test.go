@@ -41,7 +41,7 @@ func TestUIOfStoredTenants(t *testing.T) {
 	operator.Close()
 
 	browser := openBrowser(t, b, "tenants.mjs", "http://"+b.HTTP+"/ui/")
-	browser.check(t, "rejectedFirst", "worstStateFirst", "namesWithTheirTenant", "noisyApplication", "narrowTenant")
+	browser.check(t, "rejectedFirst", "sharedAdviceOnce", "worstStateFirst", "namesWithTheirTenant", "noisyApplication", "narrowTenant")
 
 	top, err := harness.Command(b.Binary, "quota", "top", "--once", "--http", "http://"+b.HTTP).Output()
 	must(t, err)
@@ -62,6 +62,16 @@ func TestUIOfStoredTenants(t *testing.T) {
 		t.Fatalf("tenant delete: got %v, want a deletion that fails for the user in the credentials file: %s", err, out)
 	}
 	browser.check(t, "deletedTenant")
+}
+
+func TestUIShowsAPendingTenant(t *testing.T) {
+	t.Parallel()
+	const tenants = "{version: 2, tenants: [{name: shop, admins: []%s}]}"
+	dir := t.TempDir()
+	b := harness.RunSingleNode(t, "--tenants-file", writeFile(t, dir, "tenants.yaml", fmt.Sprintf(tenants, "")))
+	harness.CreateTopic(t, []string{b.Address}, "shop.events", 1, nil)
+	writeFile(t, dir, "tenants.yaml", fmt.Sprintf(tenants, ", total_retention: 2560MiB"))
+	openBrowser(t, b, "tenants.mjs", "http://"+b.HTTP+"/ui/").check(t, "pendingTotal")
 }
 
 // startBrokerWithTenants also returns the address of the listener on which the tenants log in.

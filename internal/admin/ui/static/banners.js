@@ -3,11 +3,12 @@
 /** @import { Snapshot, Status, WatchedFile } from "./schema.js" */
 /** @import { Tone } from "./widgets.js" */
 import { h } from "./dom.js";
-import { bytes, count, plural } from "./format.js";
+import { bytes, count, plural, printable } from "./format.js";
 import { strong } from "./widgets.js";
 
 /** The part of the disk that must remain writable to avoid a warning. */
 const MIN_WRITABLE = 0.1;
+const MAX_PENDING_SHOWN = 3;
 
 /**
  * @param {Tone} tone
@@ -41,6 +42,15 @@ function diskBanner({ data: { disk } }) {
   return writable < MIN_WRITABLE * disk.total_bytes && banner("warn", "The disk is almost full.", text);
 }
 
+/** @param {Status} status */
+function pendingBanner({ tenants_file }) {
+  const pending = tenants_file?.pending ?? [];
+  if (pending.length === 0) return null;
+  const reasons = pending.slice(0, MAX_PENDING_SHOWN).map((p) => printable(`${p.tenant}: ${p.reason}`));
+  const title = `The tenant file has pending changes for ${plural(pending.length, "tenant")}.`;
+  return banner("warn", title, ['"kaasd tenant list" shows how to finish them.', ...reasons].join("\n"));
+}
+
 /** @param {number} clients */
 function rejectionBanner(clients) {
   const title = `${plural(clients, "client")} ${clients === 1 ? "was" : "were"} rejected in the last minute.`;
@@ -61,6 +71,7 @@ export function banners({ status, notReady, usage }, view) {
     diskBanner(status),
     rejected > 0 && !listsRejections && rejectionBanner(rejected),
     ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
+    pendingBanner(status),
     inactive > 0 && banner("warn", `Inactive stored quotas: ${count(inactive)}.`, "To enforce them, start the broker with --quota-model kafka."),
   ];
 }

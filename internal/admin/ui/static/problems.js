@@ -2,7 +2,7 @@
 
 /** @import { Child } from "./dom.js" */
 /** @import { Bottleneck, Client, Snapshot } from "./schema.js" */
-import { advise, mainQuota } from "./advice.js";
+import { advise, hint, mainQuota } from "./advice.js";
 import { h } from "./dom.js";
 import { count } from "./format.js";
 import { clientLink } from "./links.js";
@@ -41,8 +41,13 @@ export const rejectedEntries = (applications, snapshot) => byName(applications).
  * @param {Snapshot} snapshot
  * @param {Bottleneck[]} bottlenecks
  */
-export function throttledEntries(applications, { status }, bottlenecks) {
+export async function throttledEntries(applications, { status }, bottlenecks) {
   // The heading is about the throttle, even if the application is also rejected.
   const throttled = byName(applications).map((c) => ({ ...c, rejected: undefined, waiting: undefined }));
-  return Promise.all(throttled.map(async (c) => entry(c, await advise(c, mainQuota(c), status, bottlenecks))));
+  const advice = await Promise.all(throttled.map((c) => advise(c, mainQuota(c), status, bottlenecks)));
+  const texts = advice.map((content) => h("div", {}, ...content).textContent);
+  return throttled.map((c, i) => {
+    const first = texts.indexOf(texts[i]);
+    return entry(c, first === i ? advice[i] : [hint(`See the advice for ${clientLabel(throttled[first])}.`)]);
+  });
 }

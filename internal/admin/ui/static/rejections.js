@@ -18,7 +18,7 @@ const REMEDIES = {
 
 /** @type {Record<string, string | undefined>} How a tenant gets below a limit by itself. */
 const WAYS_TO_FREE = {
-  storage: 'Lower the retention of its topics, or delete records with "kaasd topic trim". A total_retention prevents this for a stored tenant.',
+  storage: 'Lower the retention of its topics, or delete records with "kaasd topic trim".',
   partitions: "Delete its unused topics.",
   groups: "Delete its unused groups.",
   transactional_ids: "Reuse transactional IDs.",

@@ -153,6 +153,7 @@ export interface Topic {
   cleanup_policy: string;
   retention_ms: number;
   retention_bytes: number;
+  total_retention_bytes?: number;
   received_bytes?: number;
   sent_bytes?: number;
 }
@@ -185,7 +186,7 @@ export interface Status {
   data: { dir: string; size_bytes: number; disk?: Record<"total_bytes" | "free_bytes" | "reserve_bytes", number> };
   credentials: { file: string; last_good: string | null; error: string };
   policy?: WatchedFile;
-  tenants_file?: WatchedFile;
+  tenants_file?: WatchedFile & { pending: { tenant: string; reason: string }[] };
   certificates?: WatchedFile;
   http_config?: WatchedFile;
   counts: { topics: number; partitions: number; quotas: number; inactive_quotas?: number };

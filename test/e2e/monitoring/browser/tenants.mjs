@@ -18,6 +18,27 @@ export async function rejectedFirst(page) {
   if (process.env.SCREENSHOTS) await sleep(CHART_MS);
 }
 
+/**
+ * Two applications are seldom throttled at the same moment, so this step edits the broker's response.
+ * @param {Page} page
+ */
+export async function sharedAdviceOnce(page) {
+  await page.route(/v1\/usage/, async (route) => {
+    const json = await (await route.fetch()).json();
+    const noisy = json.clients?.find((client) => client.application === "checkout-*");
+    if (noisy) json.clients = ["a", "b", "c"].map((name) => ({ ...noisy, application: name, client_id: name }));
+    await route.fulfill({ json });
+  });
+  await shows(page, "#throttled article", /^c .* See the advice for a\.$/);
+  assert.equal(await page.locator('#throttled code:has-text("tenant set shop")').count(), 1);
+  await page.unrouteAll({ behavior: "wait" });
+}
+
+/** @param {Page} page */
+export async function pendingTotal(page) {
+  await shows(page, "#banners", /^The tenant file has pending changes for 1 tenant\..* shop: .*would delete its oldest records/);
+}
+
 /** @param {Page} page */
 export async function worstStateFirst(page) {
   await page.goto(new URL("#/pools", page.url()).href); // the view's earlier name
@@ -28,8 +49,8 @@ export async function worstStateFirst(page) {
 /** @param {Page} page */
 export async function namesWithTheirTenant(page) {
   await openView(page, "Topics");
-  await shows(page, "#topics tr", /^shop.events of tenant shop /);
-  await shows(page, "#topics tr", /^logs.events (?!of)/);
+  await shows(page, "#topics tr", /^shop.events of tenant shop .* or less, under a total of 1(.0+)? GiB/);
+  await shows(page, "#topics tr", /^logs.events (?!of|.*or less)/);
   await openView(page, "Groups");
   await shows(page, "#groups tr", /^shop.audit of tenant shop classic /);
   await page.click('#groups a:has-text("shop")');
