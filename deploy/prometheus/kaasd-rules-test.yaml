@@ -324,12 +324,12 @@ tests:
           - exp_labels: {severity: warning, instance: falling}
             exp_annotations:
               summary: the disk of kaasd on falling is filling up
-              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. A total retention prevents this.
+              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. See the runbook before you set a total retention.
               runbook: docs/alerts.md#kaasddiskfilling
           - exp_labels: {severity: warning, instance: full}
             exp_annotations:
               summary: the disk of kaasd on full is filling up
-              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. A total retention prevents this.
+              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. See the runbook before you set a total retention.
               runbook: docs/alerts.md#kaasddiskfilling
       - eval_time: 30m
         alertname: KaasdDiskFull
@@ -337,7 +337,7 @@ tests:
           - exp_labels: {severity: critical, instance: full}
             exp_annotations:
               summary: kaasd on full rejects writes because its disk is full
-              description: Free space has reached log.disk.reserve. Delete data or enlarge the volume. A total retention prevents this.
+              description: Free space has reached log.disk.reserve. Delete data or enlarge the volume. See the runbook before you set a total retention.
               runbook: docs/alerts.md#kaasddiskfull
       - eval_time: 30m
         alertname: KaasdStoredQuotasInactive
@@ -812,7 +812,7 @@ tests:
           - exp_labels: {severity: warning, pool: p, resource: groups}
             exp_annotations:
               summary: tenant p holds over 80% of its limit on groups
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, total_retention prevents this.
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantNearLimit at a fair limit, once, and not for what is evicted
     interval: 1m
@@ -836,17 +836,17 @@ tests:
           - exp_labels: {severity: warning, pool: shop, resource: storage}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on storage
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, total_retention prevents this.
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, user: u, resource: offsets}
             exp_annotations:
               summary: tenant u holds over 80% of its limit on offsets
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, total_retention prevents this.
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, instance: a, pool: shop, resource: connections}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on connections
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, total_retention prevents this.
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantRejected
     interval: 1m
@@ -860,7 +860,7 @@ tests:
           - exp_labels: {severity: warning, user: u, resource: storage}
             exp_annotations:
               summary: tenant u cannot hold more storage
-              description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy. For storage, total_retention prevents this.
+              description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantrejected
   - name: KaasdWritesRejected
     interval: 1m

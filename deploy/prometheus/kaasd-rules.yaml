@@ -149,7 +149,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: the disk of kaasd on {{ $labels.instance }} is filling up
-          description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. A total retention prevents this.
+          description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. See the runbook before you set a total retention.
           runbook: docs/alerts.md#kaasddiskfilling
       - alert: KaasdDiskFull
         expr: kaasd_disk_free_bytes <= kaasd_disk_reserve_bytes
@@ -157,7 +157,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: kaasd on {{ $labels.instance }} rejects writes because its disk is full
-          description: Free space has reached log.disk.reserve. Delete data or enlarge the volume. A total retention prevents this.
+          description: Free space has reached log.disk.reserve. Delete data or enlarge the volume. See the runbook before you set a total retention.
           runbook: docs/alerts.md#kaasddiskfull
       - alert: KaasdSyncsBehind
         # The age falls with each sync, so one low sample does not end the problem.
@@ -256,7 +256,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: tenant {{ or $labels.pool $labels.user }} holds over 80% of its limit on {{ $labels.resource }}
-          description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, total_retention prevents this.
+          description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
           runbook: docs/alerts.md#kaasdtenantnearlimit
       - alert: KaasdTenantRejected
         expr: sum by (job, pool, user, resource) (increase(kaasd_tenant_rejections_total[10m])) > 0
@@ -264,7 +264,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: tenant {{ $labels.pool }}{{ $labels.user }} cannot hold more {{ $labels.resource }}
-          description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy. For storage, total_retention prevents this.
+          description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy. For storage, the runbook explains total_retention.
           runbook: docs/alerts.md#kaasdtenantrejected
       - alert: KaasdWritesRejected
         expr: |-
