@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	mtu = 1500 // the default of a TUN device
+	maxRead = 65 << 10 // a device's header, and the packets of one segmentation offload
 	// maxQueue is the longest wait for the link, beyond which packets are dropped.
 	maxQueue = 100 * time.Millisecond
 )
@@ -33,7 +33,7 @@ func (l *Link) carry(from io.Reader, to io.Writer) {
 func (l *Link) send(from io.Reader, transit chan<- packet) {
 	defer close(transit)
 	nanosPerByte := 8000 / cmp.Or(l.Mbit, 1000)
-	buffer := make([]byte, mtu)
+	buffer := make([]byte, maxRead)
 	var free time.Time // when the link has sent all earlier packets
 	for {
 		n, err := from.Read(buffer)

@@ -65,15 +65,15 @@ func New(t testing.TB, o Options) *Link {
 	l := &Link{Options: o, namespace: "/run/netns/" + name}
 	var carrying sync.WaitGroup
 	t.Cleanup(carrying.Wait) // after the devices have closed
-	near := openDevice(t, name)
-	far := openDevice(t, name+"-far")
+	near := l.openDevice(t, name)
+	far := l.openDevice(t, name+"-far")
 	harness.Run(t, exec.Command("sh", "-ec", setup, name, NearIP, fmt.Sprint(network, 1+number)))
 	carrying.Go(func() { l.carry(near, far) })
 	carrying.Go(func() { l.carry(far, near) })
 	return l
 }
 
-func openDevice(t testing.TB, name string) *os.File {
+func (l *Link) openDevice(t testing.TB, name string) *os.File {
 	t.Helper()
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -81,8 +81,12 @@ func openDevice(t testing.TB, name string) *os.File {
 	}
 	request, err := unix.NewIfreq(name)
 	harness.Must(t, err)
-	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI | unix.IFF_VNET_HDR)
 	harness.Must(t, unix.IoctlIfreq(fd, unix.TUNSETIFF, request))
+	if l.Mbit == 0 && l.Loss == 0 {
+		// Where no single packet is dropped, several can cross in one system call, which saves CPU.
+		harness.Must(t, unix.IoctlSetInt(fd, unix.TUNSETOFFLOAD, unix.TUN_F_CSUM|unix.TUN_F_TSO4))
+	}
 	device := os.NewFile(uintptr(fd), name)
 	t.Cleanup(func() { device.Close() })
 	return device
@@ -95,8 +99,11 @@ func (l *Link) Outage(length time.Duration) {
 	l.down.Store(false)
 }
 
-// Launcher returns the words that run a command at the far end.
-func (l *Link) Launcher() []string { return []string{"nsenter", "--net=" + l.namespace} }
+// Launcher returns the words that run a command at the far end. Its priority is lower, so that it
+// does not delay the packets.
+func (l *Link) Launcher() []string {
+	return []string{"nice", "-n", "5", "nsenter", "--net=" + l.namespace}
+}
 
 // Command changes cmd so that it runs at the far end, and returns it.
 func (l *Link) Command(cmd *exec.Cmd) *exec.Cmd {

@@ -34,7 +34,7 @@ func TestDelayRateLossAndOutage(t *testing.T) {
 			go func() {
 				defer sender.Close()
 				for range 1000 {
-					sender.Write(make([]byte, mtu))
+					sender.Write(make([]byte, 1500))
 					time.Sleep(tt.interval)
 				}
 			}()
