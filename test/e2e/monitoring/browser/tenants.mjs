@@ -49,7 +49,7 @@ export async function worstStateFirst(page) {
 /** @param {Page} page */
 export async function namesWithTheirTenant(page) {
   await openView(page, "Topics");
-  await shows(page, "#topics tr", /^shop.events of tenant shop .* or less, under a total of 1(.0+)? GiB/);
+  await shows(page, "#topics tr", /^shop.events of tenant shop .* or less total: 1(.0+)? GiB/);
   await shows(page, "#topics tr", /^logs.events (?!of|.*or less)/);
   await openView(page, "Groups");
   await shows(page, "#groups tr", /^shop.audit of tenant shop classic /);

@@ -30,9 +30,9 @@ const columns = [
 /** @param {Topic} topic */
 function retentionCell({ retention_ms, retention_bytes, total_retention_bytes }) {
   const size = retention_bytes >= 0 && `${bytes(retention_bytes)} per partition`;
-  const total = total_retention_bytes !== undefined && small(`or less, under a total of ${bytes(total_retention_bytes)}`);
-  if (retention_ms < 0) return [size || dim("unlimited"), total];
-  return [duration(retention_ms), size && small(`or ${size}`), total];
+  const total = total_retention_bytes ? [small("or less"), small(`total: ${bytes(total_retention_bytes)}`)] : [];
+  if (retention_ms < 0) return [size || dim("unlimited"), ...total];
+  return [duration(retention_ms), size && small(`or ${size}`), ...total];
 }
 
 /** @param {string[]} key */
