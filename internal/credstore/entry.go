@@ -6,8 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
-
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 )
@@ -52,7 +50,7 @@ func (r *reader) field(u *User, key string) {
 		if u.Username = r.text(key, false); u.Username == "" && len(r.findings) == before {
 			r.report(Bad, r.currentLine(), key, "is empty")
 		}
-		textfile.CheckName(&yaml.Node{Style: yaml.DoubleQuotedStyle, Value: u.Username}, func(format string, args ...any) {
+		textfile.CheckQuotedName(u.Username, func(format string, args ...any) {
 			r.report(MistypedName, r.currentLine(), key, "may be mistyped: "+format, args...)
 		})
 	case "authType":

@@ -47,6 +47,11 @@ func CheckName(n *yaml.Node, warn Warnf) {
 	}
 }
 
+// CheckQuotedName is CheckName for a string of a JSON file.
+func CheckQuotedName(name string, warn Warnf) {
+	CheckName(&yaml.Node{Style: yaml.DoubleQuotedStyle, Value: name}, warn)
+}
+
 // CheckSplitName warns if the commas of an unquoted distinguished name have split it into
 // several entries of a list.
 func CheckSplitName(n *yaml.Node, warn Warnf) {
