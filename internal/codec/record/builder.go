@@ -48,6 +48,16 @@ func (b *Builder) Transactional() *Builder {
 
 // Add appends a record with a timestamp in ms; a nil key or value is null.
 func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
+	return b.add(ts, key, value, headers, encodedHeaders{})
+}
+
+// encodedHeaders are headers as a record stores them.
+type encodedHeaders struct {
+	count int
+	bytes []byte
+}
+
+func (b *Builder) add(ts int64, key, value []byte, headers []Header, more encodedHeaders) *Builder {
 	if b.count == 0 {
 		b.base, b.largest = ts, ts
 	}
@@ -57,12 +67,13 @@ func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 	body = binary.AppendVarint(body, int64(b.count+b.skipped))
 	body = appendField(body, key)
 	body = appendField(body, value)
-	body = binary.AppendVarint(body, int64(len(headers)))
+	body = binary.AppendVarint(body, int64(len(headers)+more.count))
 	for _, h := range headers {
 		body = binary.AppendVarint(body, int64(len(h.Key)))
 		body = append(body, h.Key...)
 		body = appendField(body, h.Value)
 	}
+	body = append(body, more.bytes...)
 	b.raw = binary.AppendVarint(slices.Grow(b.raw, len(body)+binary.MaxVarintLen32), int64(len(body)))
 	b.raw = append(b.raw, body...)
 	b.body = body

@@ -58,7 +58,7 @@ func (f *Filter) Retain(b Batch, keep []bool, horizon int64) (Batch, error) {
 	var newest int64
 	// rewrite only measures a result above maxBytes.
 	rewrite := func(maxBytes int) (size int, err error) {
-		err = b.scanKeys(f.MaxWindow, func(s *keyScanner) (err error) {
+		err = b.scanKeys(f.MaxWindow, nil, func(s *keyScanner) (err error) {
 			buffer := &limitedBuffer{bytes: f.out[:HeaderSize], size: HeaderSize, keep: maxBytes, limit: math.MaxInt32}
 			f.out, err = buffer.compress(b.Codec(), func(w io.Writer) (err error) {
 				f.buffered.Reset(w)

@@ -19,7 +19,7 @@ type Key struct {
 // as in Limits. visit must not block or decompress another batch.
 func (b Batch) Keys(maxWindow int, visit func(Key)) error {
 	var visited int32 // scanKeys may restart
-	return b.scanKeys(maxWindow, func(s *keyScanner) error {
+	return b.scanKeys(maxWindow, nil, func(s *keyScanner) error {
 		for i := range b.Count() {
 			if err := s.nextHead(); err != nil {
 				return err
@@ -36,13 +36,13 @@ func (b Batch) Keys(maxWindow int, visit func(Key)) error {
 	})
 }
 
-// scanKeys calls use, possibly twice, with a scanner at the first record.
-func (b Batch) scanKeys(maxWindow int, use func(*keyScanner) error) error {
+// scanKeys calls use, possibly twice, with a scanner at the first record. w may be nil.
+func (b Batch) scanKeys(maxWindow int, w Waiter, use func(*keyScanner) error) error {
 	if b.Codec() == None {
 		return use(&keyScanner{scanner: scanner{chunk: b[HeaderSize:]}})
 	}
 	maxWindow = (&Limits{MaxWindow: maxWindow}).maxWindow()
-	return withDecoder(nil, len(b), maxWindow, func(d *decoder) error {
+	return withDecoder(w, len(b), maxWindow, func(d *decoder) error {
 		d.open(b.Codec(), b[HeaderSize:])
 		return use(&keyScanner{scanner: scanner{more: d}, maxHead: maxWindow})
 	})

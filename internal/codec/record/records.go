@@ -119,11 +119,7 @@ func (b Batch) timeOf(info *recordInfo) Time {
 
 // contents decodes a record that parseRecord has accepted.
 func contents(b []byte) (key, value []byte, headers []Header) {
-	_, pos := varint(b, 0, binary.MaxVarintLen32)    // length
-	_, pos = varint(b, pos+1, binary.MaxVarintLen64) // attributes, timestamp delta
-	_, pos = varint(b, pos, binary.MaxVarintLen32)   // offset delta
-	key, pos = field(b, pos)
-	value, pos = field(b, pos)
+	key, value, pos := keyAndValue(b)
 	count, pos := varint(b, pos, binary.MaxVarintLen32)
 	if count > 0 {
 		headers = make([]Header, count)
@@ -134,6 +130,16 @@ func contents(b []byte) (key, value []byte, headers []Header) {
 		headers[i].Value, pos = field(b, next)
 	}
 	return key, value, headers
+}
+
+// keyAndValue is contents that returns where the headers begin.
+func keyAndValue(b []byte) (key, value []byte, next int) {
+	_, pos := varint(b, 0, binary.MaxVarintLen32)    // length
+	_, pos = varint(b, pos+1, binary.MaxVarintLen64) // attributes, timestamp delta
+	_, pos = varint(b, pos, binary.MaxVarintLen32)   // offset delta
+	key, pos = field(b, pos)
+	value, pos = field(b, pos)
+	return key, value, pos
 }
 
 func field(b []byte, pos int) (value []byte, next int) {
