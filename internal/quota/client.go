@@ -30,6 +30,7 @@ type Client struct {
 	topicExcess atomic.Int64 // observed by topic rules in the current request
 	rejected    *PoolFullError
 	isStatus    bool
+	isTenant    bool // see TenantClient
 
 	hasSearched   bool // a search was charged
 	repeatsSearch bool // that was before the current request
@@ -56,7 +57,13 @@ func (e *Enforcer) newClient(user, clientID string, isStatus bool) *Client {
 }
 
 // Close ends the connection. Call it once.
-func (c *Client) Close() { c.enforcer.shared.disconnect(c.record, c.isStatus) }
+func (c *Client) Close() {
+	if c.isTenant {
+		c.enforcer.shared.closeTenantClient(c.record)
+		return
+	}
+	c.enforcer.shared.disconnect(c.record, c.isStatus)
+}
 
 // CountRequest counts a request of any API. If it returns a *PoolFullError, the
 // caller must close the connection instead of serving the request.
@@ -136,6 +143,9 @@ func (c *Client) bucket(k model.Kind) *bucket.Bucket {
 
 // bind looks up the client's buckets for the current generation.
 func (c *Client) bind() {
+	if c.isTenant {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	generation := c.enforcer.generation.Load()

@@ -32,6 +32,8 @@ type sharedState struct {
 	index     [model.Directions]*topicIndex // nil if no topic rule limits the direction
 	totals    [model.Directions]brokerTotal
 	users     map[string]*tenant // users in no pool; only with a broker total
+
+	tenantClients map[*clientRecord]string // the tenant of each open TenantClient
 }
 
 // pool is the live state of a policy.Pool. It is identified by name across reloads.
@@ -121,6 +123,9 @@ func (s *sharedState) setPolicy(p *policy.Policy) {
 			next.addConnections(r.Connections())
 			r.State.binding.Swap(next).addConnections(-r.Connections())
 		}
+	}
+	for r, name := range s.tenantClients {
+		s.bindTenantClient(r, name, now)
 	}
 	for _, m := range s.meters[:sharedKinds] {
 		m.WakeClients(func(string, string) bool { return true })
