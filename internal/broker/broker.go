@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/group"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/handlers"
 	"kaasd/internal/limit"
 	"kaasd/internal/metadata"
@@ -58,6 +59,7 @@ type Broker struct {
 	metadata      *metadata.Store
 	partitions    *partition.Manager
 	groups        *group.Shards
+	deadLetters   *deadletter.Writer
 	producerIDs   *txn.ProducerIDs
 	transactions  *txn.Shards
 	quotas        *quota.Enforcer

@@ -95,6 +95,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	c.serveTenantFile()
 	c.serveSubscribers()
 	c.quotas = c.openQuotas()
+	c.openDeadLetters()
 	b.openClusterCoordinators(identity.Shards, c.member, c.peers)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/cluster/peer"
+	"kaasd/internal/group/deadletter"
 	groupremote "kaasd/internal/group/remote"
 	"kaasd/internal/txn"
 	txnremote "kaasd/internal/txn/remote"
@@ -30,4 +31,13 @@ func (b *Broker) openClusterCoordinators(shards int, m *member.Member, node *pee
 	b.transactions = txn.NewShards(shards, transactions, b.log)
 	b.transactions.RegisterMetrics(b.reg, "transaction")
 	txnremote.Server{Shards: b.transactions, Local: b.localParticipants(), Metadata: b.metadata, Lease: m, View: m}.Register(node)
+}
+
+func (c *clusterBackend) openDeadLetters() {
+	peers := groupremote.LetterPeers{Node: c.peers}
+	o := c.b.deadLetterOptions()
+	o.Peers = peers
+	o.WaitForCapacity = c.store.WaitForCapacity
+	c.b.deadLetters = deadletter.NewWriter(o)
+	peers.Serve(c.b.deadLetters)
 }

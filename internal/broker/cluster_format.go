@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync/atomic"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -36,8 +38,15 @@ func (f *clusterFormat) Raise(ctx context.Context, format storage.Format) error 
 	if f.has(version) {
 		return nil
 	}
+	before, err := registry.ReadIdentity(ctx, f.c.kv)
+	if err != nil {
+		return err
+	}
 	if err := registry.RaiseVersion(ctx, f.c.kv, f.c.bucket, f.c.member.Identity(), version); err != nil {
 		return err
+	}
+	if before.Version < version {
+		f.c.b.log.Info("raised the cluster's version; older releases can no longer join it", zap.Int("version", version))
 	}
 	f.raised[version].Store(true)
 	return nil

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/group"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -17,6 +18,7 @@ func (b *Broker) openGroups() error {
 	if err != nil {
 		return &BadSetting{"data.dir", err}
 	}
+	b.deadLetters = deadletter.NewWriter(b.deadLetterOptions())
 	o := b.groupOptions()
 	o.LogOffsets = b.partitions.Offsets
 	b.createGroups(1, o)
@@ -37,6 +39,7 @@ func (b *Broker) groupOptions() group.Options {
 	o := group.DefaultOptions()
 	o.Apply(b.metadata.Image().Broker.Groups)
 	o.Metadata = b.metadata.Image
+	o.DeadLetters = b.deadLetters
 	o.Tenants = b.tenants
 	o.MemoryLimit = b.cfg.MemoryLimit
 	budgets := b.cfg.Budgets()

@@ -112,10 +112,9 @@ func (b *Broker) openHandlers() error {
 		return err
 	}
 	remoteStore, _ := b.store.(handlers.RemoteStore) // nil on a single node
-	backlog, _ := b.store.(handlers.Backlog)
 	clusterGroups, _ := b.backend.(handlers.ClusterGroups)
 	b.handlers = handlers.New(o, handlers.Dependencies{
-		Cluster: b.cluster, RemoteStore: remoteStore, Backlog: backlog, ClusterGroups: clusterGroups,
+		Cluster: b.cluster, RemoteStore: remoteStore, Backlog: b.store, ClusterGroups: clusterGroups,
 		Partitions: b.partitions, ProducerIDs: b.producerIDs, Transactions: b.transactions, DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Tenants: b.tenants, Authorizer: authorizer,
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,

@@ -92,6 +92,7 @@ func (b *Broker) services() []service {
 		{"tokens", b.runTokens},
 		{"transactions", b.transactions.Run},
 		{"groups", b.groups.Run},
+		{"dead letters", b.deadLetters.Run},
 		{"partitions", b.partitions.Run},
 		{"storage", b.store.Run},
 	}, last)

@@ -19,6 +19,7 @@ func (b *Broker) tenantStatus(name string) stored.Status {
 	r.Held = b.tenants.Pool(name)
 	status := r.Status()
 	status.TotalRetention = b.partitions.TotalRetention(name)
+	status.ShareGroups = b.groups.ShareGroupsOf(name)
 	return status
 }
 

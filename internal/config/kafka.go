@@ -76,6 +76,9 @@ var rules = []rule{
 	{replaced, "transaction.partition.verification.enable", "transactional writes are always verified", oneOf("true")},
 	{replaced, "transaction.two.phase.commit.enable", "two-phase commit (KIP-939) is not available; use ordinary transactions", oneOf("false")},
 	{replaced, "quota.producer.default quota.consumer.default", "use quota.model=kafka and kaasd quota set --client-default", oneOf(maxLong)},
+	{replaced, "errors.deadletterqueue.auto.create.topics.enable",
+		"create each dead-letter topic with errors.deadletterqueue.group.enable=true", oneOf("false")},
+	{replaced, "errors.deadletterqueue.topic.name.prefix", "a dead-letter topic needs no prefix; choosing one needs Write on it", nil},
 	{replaced, "metadata.log.dir", "metadata is stored in data.dir, or in etcd in cluster mode", nil},
 	{replaced, "log.message.timestamp.difference.max.ms", "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms", oneOf(maxLong)},
 	{replaced, "sasl.jaas.config", "as in Kafka, define PLAIN users in listener.name.NAME.plain.sasl.jaas.config", nil},
@@ -93,7 +96,7 @@ var rules = []rule{
 	{class: irrelevant, note: "Kafka's own JWT validators; another class stops startup if OAUTHBEARER is enabled", names: jwtValidatorKey},
 	{class: irrelevant, note: "Key store changes through the Kafka API", names: "ssl.allow.dn.changes ssl.allow.san.changes"},
 	{class: irrelevant, note: "Transaction coordinator tuning", names: "add.partitions.to.txn.* transaction.state.log.*"},
-	{class: irrelevant, note: "Share group internals and dead-letter topics", names: `errors.deadletterqueue.* group.share.assignor.* group.share.dlq.*
+	{class: irrelevant, note: "Share group internals", names: `errors.deadletterqueue.* group.share.assignor.* group.share.dlq.*
 		group.share.enable group.share.initialize.* group.share.persister.* share.*`},
 	{class: irrelevant, note: "Consumer and streams group internals", names: `group.consumer.assignor.* group.consumer.regex.* group.streams.assignor.*
 		group.streams.max.warmup.replicas group.streams.num.warmup.replicas group.streams.topology.*`},

@@ -45,8 +45,10 @@ func TestKafkaDefaultsAreAccepted(t *testing.T) {
 			}
 		}
 		c := mustLoad(t, lines...)
-		if got := c.settingWarnings(); len(got) != 1 || !strings.Contains(got[0], "=3 needs several brokers") {
-			t.Errorf("got warnings %q, want only one about Kafka's replication factors", got)
+		got := c.settingWarnings()
+		text := strings.Join(got, "\n")
+		if len(got) != 2 || !strings.Contains(text, "=3 needs several brokers") || !strings.Contains(text, "needs no prefix") {
+			t.Errorf("got warnings %q, want only those about Kafka's replication factors and dead-letter prefix", got)
 		}
 		if err := c.Validate(); err != nil || c.DataDir != "/tmp/kafka-logs" {
 			t.Errorf("got data.dir %q, %v; want Kafka's default", c.DataDir, err)

@@ -7,7 +7,8 @@
 // them. A group protocol consists of a subpackage, a file with its requests
 // (consumer_api.go) and a row in machine.go. Shards holds the coordinators of the logs
 // that a broker owns, which share a Ledger and a Metrics. Package remote connects them
-// to the other brokers of a cluster.
+// to the other brokers of a cluster, and package deadletter writes the failed records of
+// share groups.
 //
 // # Durability
 //

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/fatal"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/tenant"
 )
 
@@ -23,6 +24,7 @@ type group struct {
 	offsets        offsets
 	repeatedAt     int64 // time of the last commit that was not written, in Unix ms
 	pending        pendingOffsets
+	letters        *deadletter.Queue // nil unless it has been a share group
 	owner          tenant.Owner
 	ownerUnsaved   bool              // the log needs owner
 	holding        *tenant.Holding   // nil during replay

@@ -54,7 +54,7 @@ func (g *group) charge() {
 		offsets = g.offsets.bytes + g.pending.size() + g.overhead()
 	}
 	if m, ok := g.share(); ok {
-		offsets += m.StateSize()
+		offsets += m.StateSize() + g.letters.Size()
 		sessions = int64(m.Sessions())
 	}
 	g.holding.Set(tenant.Groups, 1)

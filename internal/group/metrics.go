@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
@@ -23,6 +24,8 @@ var (
 		"1 for the current state of a group. For the group _other, the number of groups in the state.", []string{"group", "state"}, nil)
 	rebalancesDesc = prometheus.NewDesc("kaasd_group_rebalances_total",
 		"Rebalances of a group since the broker started.", []string{"group"}, nil)
+	failedDesc = prometheus.NewDesc("kaasd_group_failed_records_total",
+		"Records of a share group that were rejected or reached the delivery limit.", []string{"group", "outcome"}, nil)
 	shareSessionsDesc = prometheus.NewDesc("kaasd_group_share_sessions",
 		"Open share sessions.", nil, nil)
 	memoryDesc = prometheus.NewDesc("kaasd_group_memory_bytes",
@@ -70,7 +73,7 @@ func (m *Metrics) remove(c *Coordinator) {
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		lagDesc, deletedDesc, membersDesc, stateDesc, rebalancesDesc, shareSessionsDesc, memoryDesc, memoryLimitDesc,
+		lagDesc, deletedDesc, membersDesc, stateDesc, rebalancesDesc, failedDesc, shareSessionsDesc, memoryDesc, memoryLimitDesc,
 	} {
 		out <- d
 	}
@@ -98,6 +101,9 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	for labels, n := range states {
 		out <- gauge(stateDesc, n, labels[:]...)
 	}
+	for labels, n := range failedSeries(samples) {
+		out <- prometheus.MustNewConstMetric(failedDesc, prometheus.CounterValue, float64(n), labels[:]...)
+	}
 	for labels, sum := range m.lagSeries(samples) {
 		out <- gauge(lagDesc, sum.Lag, labels[:]...)
 		if !sum.Partial { // the return of a partition would look like a new loss
@@ -108,6 +114,20 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 
 func gauge(desc *prometheus.Desc, value int64, labels ...string) prometheus.Metric {
 	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
+}
+
+// failedSeries returns the failed records of share groups by group and outcome label.
+func failedSeries(samples []sample) map[[2]string]int64 {
+	series := map[[2]string]int64{}
+	for _, s := range samples {
+		if s.Type != share.Type {
+			continue
+		}
+		for outcome, n := range s.Failed {
+			series[[2]string{s.label, share.Outcome(outcome).String()}] += n
+		}
+	}
+	return series
 }
 
 // lagSeries returns the lag by group and topic label. Pairs with lag get their

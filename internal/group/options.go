@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/group/classic"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/metadata"
@@ -58,6 +59,9 @@ type Options struct {
 
 	// LogOffsets is set on a single node, where commits record whether they are ahead of the log.
 	LogOffsets PartitionOffsets
+
+	// DeadLetters writes the failed records of share groups. If it is nil, no group has a target.
+	DeadLetters *deadletter.Writer
 
 	Lease  coordinator.Lease
 	Remote Remote // nil on a single node

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/group/offsetstopic"
 	"kaasd/internal/sorted"
 	"kaasd/internal/storage/statelog"
@@ -40,6 +41,7 @@ func (c *Coordinator) replay(ctx context.Context, now time.Time) (*shard, error)
 		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), errStopped: errUnavailable, groups: map[string]*group{},
 		log: statelog.New(c.log, statelog.Options{Name: "group log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
 	}
+	s.letters = deadletter.NewSender(c.opts.DeadLetters, c.logger)
 	s.loadedAt = now.UnixMilli()
 	s.published = offsetstopic.New(c.log, now)
 	var scratch offsetsCommitted

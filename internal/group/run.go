@@ -32,6 +32,10 @@ func (s *shard) run(ctx context.Context) {
 	}
 	cancel()
 	wg.Wait()
+	// The next coordinator would deliver the waiting records again.
+	if !s.isStopped() && s.opts.Lease.Serving() {
+		s.letters.Drain()
+	}
 	s.close()
 }
 

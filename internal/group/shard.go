@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/fatal"
+	"kaasd/internal/group/deadletter"
 	"kaasd/internal/group/offsetstopic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
@@ -29,6 +30,9 @@ type shard struct {
 	logger     *zap.Logger
 	logLimiter limit.LogLimiter
 	loadedAt   int64 // in Unix ms
+
+	letters     *deadletter.Sender // nil in a shard that only rejects
+	shareGroups sync.Map           // the *tenant.Holding of each *group that has a queue of letters
 
 	published    *offsetstopic.Partition // of __consumer_offsets
 	publishOnce  sync.Once
@@ -135,6 +139,7 @@ func (s *shard) reconcile(now time.Time, g *group) {
 		return
 	}
 	s.hold(g)
+	s.sendLetters(now, g)
 	g.charge()
 	s.byTopic.update(g)
 	s.timers.set(g, g.members.NextDeadline())
@@ -148,6 +153,7 @@ func (s *shard) remove(g *group) {
 	if m, ok := g.classic(); ok {
 		m.Close(errUnavailable)
 	}
+	s.shareGroups.Delete(g)
 	g.holding.Close()
 	s.timers.set(g, time.Time{})
 	s.mu.Lock()
@@ -162,6 +168,7 @@ func (s *shard) deleteGroup(now time.Time, g *group) error {
 	if _, err := s.append(now, g, &groupDeleted{Group: g.name}); err != nil {
 		return err
 	}
+	s.abandonLetters(now, g)
 	s.remove(g)
 	return nil
 }
@@ -302,6 +309,7 @@ func (s *shard) close() {
 		s.remove(g)
 		g.mu.Unlock()
 	}
+	s.letters.Close()
 }
 
 // logError logs a storage error, rate-limited per message.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kaasd/internal/group/epoch"
+	"kaasd/internal/group/share"
 	"kaasd/internal/tenant"
 )
 
@@ -17,6 +18,7 @@ type Status struct {
 	epoch.Summary
 	Topics     []TopicLag // sorted by name
 	LastCommit int64      // in Unix ms; 0 if there is none
+	Failed     share.FailureCounts
 }
 
 // TopicLag is the number of records of a topic that a group has yet to consume.
@@ -60,6 +62,7 @@ func (g *group) status(now time.Time, offsetsOf PartitionOffsets) Status {
 	s := Status{Name: g.name, Type: g.members.Type(), Owner: g.holding.Tenant(), Summary: g.members.Summary()}
 	if m, ok := g.share(); ok {
 		s.Topics, s.LastCommit = shareLag(m, offsetsOf), m.LastAck()
+		s.Failed = m.FailureCounts()
 	}
 	for _, t := range g.offsets.byName() {
 		sum := TopicLag{Topic: t.name}

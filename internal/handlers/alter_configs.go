@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/namespace"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenantplan"
 )
@@ -33,7 +34,7 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 		}
 		tenantOps, ops := r.splitTenantOps(all)
 		e := configEdit{resource: r, tenantOps: tenantOps, hasOtherOps: len(ops) > 0}
-		e.next = func(m *metadata.Image) (map[string]string, error) { return r.replace(m, ops) }
+		e.next = func(m *metadata.Image) (map[string]string, error) { return r.replace(m, c.names, ops) }
 		edits = append(edits, e)
 	}
 	errs := c.applyConfigEdits(edits, req.ValidateOnly)
@@ -46,13 +47,13 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 	return resp, nil
 }
 
-func (r configResource) replace(m *metadata.Image, requested []configOp) (map[string]string, error) {
+func (r configResource) replace(m *metadata.Image, names *namespace.Namespace, requested []configOp) (map[string]string, error) {
 	next := make(map[string]string, len(requested))
 	for _, config := range requested {
 		if err := checkConfigOp(config); err != nil {
 			return nil, err
 		}
-		value, err := r.parse(m, config.Name, *config.Value)
+		value, err := r.parse(m, names, config.Name, *config.Value)
 		if err != nil {
 			return nil, err
 		}
@@ -186,6 +187,9 @@ func (c *call) planConfigEdit(d *metadata.Draft, e configEdit, planned *tenant.H
 	}
 	change := configChange{resource: r, old: old, new: next}
 	if r.kind == configGroup {
+		if err := c.authorizeDeadLetters(&d.Image, r.name, next); err != nil {
+			return configChange{}, err
+		}
 		return change, c.setGroupConfigs(d, r.name, next, planned)
 	}
 	var changes []metadata.Change

@@ -6,6 +6,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/namespace"
 )
 
 // Config resource types (KIP-133, KIP-412). The values differ from those of ACL resource
@@ -127,16 +128,13 @@ func (r configResource) effectiveValue(m *metadata.Image, overrides map[string]s
 	return m.BrokerValue(name)
 }
 
-// parse validates and normalizes a config value.
-func (r configResource) parse(m *metadata.Image, name, value string) (string, error) {
+// parse validates and normalizes a config value of a client in a namespace, which may be nil.
+func (r configResource) parse(m *metadata.Image, names *namespace.Namespace, name, value string) (string, error) {
 	switch r.kind {
 	case configTopic:
 		return metadata.ParseTopicConfig(name, value)
 	case configGroup:
-		if p, known := metadata.GroupProperty(name); known {
-			return p.Parse(value)
-		}
-		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a group config of this broker", name)
+		return parseGroupConfig(names, name, value)
 	}
 	p, known := m.BrokerProperty(name)
 	if !known {

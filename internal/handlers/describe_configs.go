@@ -89,7 +89,7 @@ func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, err
 		if err := checkConfigGroup(r.name); err != nil {
 			return nil, err
 		}
-		return c.image.GroupConfigs(r.name), nil
+		return c.describeGroupConfigs(r.name), nil
 	case configClientMetrics:
 		return nil, nil
 	}

@@ -80,7 +80,8 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 			entries = append(entries, metadata.Entry{Value: v, Property: &superUsersProperty})
 		}
 		if t := statusOwner(tenants, key); t != nil && c.h.TenantStatus != nil {
-			v := metadata.Value{Name: key, Text: c.h.TenantStatus(t.Name).Encode(), Source: metadata.FromDefault}
+			status := c.withVisibleGroups(c.h.TenantStatus(t.Name))
+			v := metadata.Value{Name: key, Text: status.Encode(), Source: metadata.FromDefault}
 			entries = append(entries, metadata.Entry{Value: v, Property: &statusProperty})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/namespace"
 )
 
 // The operations of IncrementalAlterConfigs (KIP-339).
@@ -30,7 +31,7 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 		r := configResource{requested.ResourceType, requested.ResourceName}
 		tenantOps, ops := r.splitTenantOps(requested.Configs)
 		e := configEdit{resource: r, tenantOps: tenantOps, hasOtherOps: len(ops) > 0}
-		e.next = func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, ops) }
+		e.next = func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, c.names, ops) }
 		if r.kind == configBrokerLogger {
 			e.inMemory = func() error { return c.alterLoggers(requested, req.ValidateOnly) }
 		}
@@ -48,7 +49,7 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 
 // applyOps returns the dynamic configs that result from ops. An invalid operation takes
 // precedence over an unknown topic, as in Kafka.
-func (r configResource) applyOps(m *metadata.Image, ops []configOp) (map[string]string, error) {
+func (r configResource) applyOps(m *metadata.Image, names *namespace.Namespace, ops []configOp) (map[string]string, error) {
 	current, missing := r.overrides(m)
 	next := maps.Clone(current)
 	if next == nil {
@@ -64,7 +65,7 @@ func (r configResource) applyOps(m *metadata.Image, ops []configOp) (map[string]
 			delete(next, op.Name)
 			continue
 		}
-		value, err := r.newValue(m, current, op)
+		value, err := r.newValue(m, names, current, op)
 		if err != nil {
 			return nil, err
 		}
@@ -74,7 +75,7 @@ func (r configResource) applyOps(m *metadata.Image, ops []configOp) (map[string]
 }
 
 // newValue returns the result of a SET, APPEND or SUBTRACT operation.
-func (r configResource) newValue(m *metadata.Image, current map[string]string, op configOp) (string, error) {
+func (r configResource) newValue(m *metadata.Image, names *namespace.Namespace, current map[string]string, op configOp) (string, error) {
 	if err := checkConfigOp(op); err != nil {
 		return "", err
 	}
@@ -86,7 +87,7 @@ func (r configResource) newValue(m *metadata.Image, current map[string]string, o
 		}
 		value = changeList(r.effectiveValue(m, current, op.Name), op)
 	}
-	return r.parse(m, op.Name, value)
+	return r.parse(m, names, op.Name, value)
 }
 
 // checkConfigOp checks a SET, APPEND or SUBTRACT operation.

@@ -33,6 +33,8 @@ var effectiveTopicProperties = []*Property{
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions,
 		sources: []source{{"compression.type", 1}},
 		Doc:     "Compression codec of stored batches; producer keeps the codec that the producer used."},
+	{Name: DeadLetterEnableConfig, Type: Boolean, Default: "false",
+		Doc: "Whether share groups can use the topic as their dead-letter topic."},
 	{Name: "flush.messages", Type: Long, Default: maxLong, min: 1,
 		sources: []source{{"log.flush.interval.messages", 1}},
 		Doc:     "Number of records after which the log is fsynced."},

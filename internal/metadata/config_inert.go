@@ -26,8 +26,6 @@ var inertTopicProperties = []*Property{
 		sources: []source{{"compression.lz4.level", 1}}, Doc: docLevel},
 	{Name: "compression.zstd.level", Type: Int, Default: "3", min: -131072, max: 22,
 		sources: []source{{"compression.zstd.level", 1}}, Doc: docLevel},
-	{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", check: only("false", "dead-letter topics are not supported"),
-		Doc: "Must be false: dead-letter topics are not supported."},
 	{Name: "file.delete.delay.ms", Type: Long, Default: "60000",
 		sources: []source{{"log.segment.delete.delay.ms", 1}}, Doc: "No effect: segment files are removed gradually."},
 	{Name: "follower.replication.throttled.replicas", Type: List, check: checkReplicaList, Doc: docReplication},

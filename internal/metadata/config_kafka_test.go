@@ -114,7 +114,7 @@ func TestHintsAreAcceptedAndMissingFeaturesRejected(t *testing.T) {
 		"min.cleanable.dirty.ratio=NaN":                                         false,
 		"cleanup.policy=compact":                                                true,
 		"remote.storage.enable=TRUE":                                            false,
-		"errors.deadletterqueue.group.enable=true":                              false,
+		"errors.deadletterqueue.group.enable=true":                              true,
 		"max.decompressed.message.bytes=1048576":                                false,
 	} {
 		name, value, _ := strings.Cut(config, "=")

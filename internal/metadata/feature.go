@@ -17,7 +17,7 @@ type Feature struct {
 // The features that enable consumer, share and streams groups.
 var (
 	GroupVersion   = Feature{Name: "group.version", MaxLevel: 1}
-	ShareVersion   = Feature{Name: "share.version", MaxLevel: 1} // level 2 adds dead-letter topics
+	ShareVersion   = Feature{Name: "share.version", MaxLevel: 2} // level 2 only announces dead letters, which level 1 also writes
 	StreamsVersion = Feature{Name: "streams.version", MaxLevel: 1}
 )
 
@@ -71,10 +71,12 @@ func (d *Draft) SetFeatureLevel(name string, level int16, allowDowngrade bool) e
 		return kafka.Errorf(kafka.InvalidUpdateVersion, "feature %q is not supported by this broker", name)
 	}
 	f := Features[i]
+	// Scripts enable share groups with an upgrade to level 1, which was the maximum up to 0.9.0.
+	enablesShareGroups := f == ShareVersion && level == 1
 	switch current := d.FeatureLevel(f); {
 	case level < f.MinLevel || level > f.MaxLevel:
 		return kafka.Errorf(kafka.InvalidUpdateVersion, "feature %q supports levels %d to %d, not %d", name, f.MinLevel, f.MaxLevel, level)
-	case level < current && !allowDowngrade:
+	case level < current && !allowDowngrade && !enablesShareGroups:
 		return kafka.Errorf(kafka.InvalidUpdateVersion, "feature %q is at level %d; use a downgrade to set level %d", name, current, level)
 	case level == current:
 		return nil
@@ -82,5 +84,8 @@ func (d *Draft) SetFeatureLevel(name string, level int16, allowDowngrade bool) e
 	levels := map[string]int16{}
 	maps.Copy(levels, d.features.Levels)
 	levels[name] = level
+	if f == ShareVersion && level == f.MaxLevel {
+		delete(levels, name) // 0.9.0 would announce a stored level above its maximum
+	}
 	return d.Add(FeatureLevelsSet{Levels: levels, Changes: d.features.Changes + 1})
 }

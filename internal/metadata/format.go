@@ -33,9 +33,13 @@ func formatOfAll(changes []Change) storage.Format {
 func formatOf(c Change) storage.Format {
 	switch c := c.(type) {
 	case TopicCreated:
-		return formatOfPolicy(c.Configs, "cleanup.policy")
+		return formatOfTopic(c.Configs)
 	case TopicConfigsSet:
-		return formatOfPolicy(c.Configs, "cleanup.policy")
+		return formatOfTopic(c.Configs)
+	case GroupConfigsSet:
+		if c.Configs[DeadLetterTopicConfig] != "" {
+			return storage.Format6 // an earlier release would drop the group's failed records
+		}
 	case BrokerConfigsSet:
 		return formatOfPolicy(c.Configs, "log.cleanup.policy")
 	case TenantSet:
@@ -55,7 +59,14 @@ func formatOf(c Change) storage.Format {
 	return storage.Format2
 }
 
-// formatOfPolicy checks the only config with values that Format1 rejects.
+func formatOfTopic(configs map[string]string) storage.Format {
+	if configs[DeadLetterEnableConfig] == "true" {
+		return storage.Format6
+	}
+	return formatOfPolicy(configs, "cleanup.policy")
+}
+
+// formatOfPolicy checks a cleanup policy, which has values that Format1 rejects.
 // Configs with unknown names are kept and ignored in every format.
 func formatOfPolicy(configs map[string]string, name string) storage.Format {
 	if policy, set := configs[name]; set && (policy == "" || strings.Contains(policy, "compact")) {

@@ -19,6 +19,10 @@ type groupKey struct {
 }
 
 var groupKeys = slices.Concat(membershipKeys("consumer"), membershipKeys("share"), membershipKeys("streams"), []groupKey{
+	{groupOnly: true, Property: Property{Name: DeadLetterCopyConfig, Type: Boolean, Default: "false",
+		Doc: "Whether a dead letter has the key, value and headers of its record."}},
+	{groupOnly: true, Property: Property{Name: DeadLetterTopicConfig, Type: String, check: checkDeadLetterTopic,
+		Doc: "Topic for the records that a share group rejects or cannot deliver; empty drops them."}},
 	{groupOnly: true, Property: Property{Name: "share.auto.offset.reset", Type: String, Default: "latest", check: checkOffsetReset,
 		Doc: "Where a share group starts to read a partition: latest, earliest or by_duration:PnDTnHnMn.nS."}},
 	{lowest: "2", highest: "10", Property: Property{Name: "share.delivery.count.limit", Type: Int, Default: "5", min: 2, max: 25,

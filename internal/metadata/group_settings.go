@@ -38,6 +38,8 @@ type ShareConfig struct {
 	DeliveryLimit, MaxLocks, MaxSessions int
 	ReadCommitted, Renew                 bool
 	OffsetReset                          OffsetReset
+	DeadLetterTopic                      string // the stored name, or ""
+	CopyFailed                           bool   // errors.deadletterqueue.copy.record.enable
 }
 
 // StreamsConfig holds the streams.* and group.streams.* configs.
@@ -78,6 +80,8 @@ func (m *Image) resolveGroup(overrides map[string]string) *GroupConfig {
 			LockDuration:     duration("share.record.lock.duration.ms"),
 			DeliveryLimit:    number("share.delivery.count.limit"),
 			MaxLocks:         number("share.partition.max.record.locks"),
+			DeadLetterTopic:  values[DeadLetterTopicConfig],
+			CopyFailed:       values[DeadLetterCopyConfig] == "true",
 			MaxSessions:      int(parseLong(m.BrokerValue("group.share.max.share.sessions"))),
 			ReadCommitted:    values["share.isolation.level"] == "read_committed",
 			Renew:            values["share.renew.acknowledge.enable"] == "true",

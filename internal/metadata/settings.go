@@ -22,6 +22,7 @@ type TopicSettings struct {
 	TimestampBefore, TimestampAfter int64
 	CompactOnly                     bool   // cleanup.policy includes compact but not delete
 	ExemptBy                        string // what exempts the topic from a total retention, or ""
+	DeadLetters                     bool   // errors.deadletterqueue.group.enable
 	Log                             storage.Config
 }
 
@@ -70,6 +71,7 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 		AppendTime:      text("message.timestamp.type") == "LogAppendTime",
 		TimestampBefore: noLimit(number("message.timestamp.before.max.ms")),
 		TimestampAfter:  noLimit(number("message.timestamp.after.max.ms")),
+		DeadLetters:     text(DeadLetterEnableConfig) == "true",
 		ExemptBy:        stored.ExemptingConfig(text("cleanup.policy"), overrides),
 	}
 	s.Log = storage.Config{

@@ -23,6 +23,7 @@ type AppendOptions struct {
 	Waiter             record.Waiter
 	Together           int          // see storage.AppendOptions
 	Writer             turns.Tenant // likewise
+	NoFastCommit       bool         // likewise
 	Client             tenant.Owner // for the log line of a rejection
 
 	Recompression *record.Budget // may be nil
@@ -70,6 +71,7 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 	}
 	logOptions.Together = o.Together
 	logOptions.Writer = o.Writer
+	logOptions.NoFastCommit = o.NoFastCommit
 	logOptions.KeepOffsets = o.KeepOffsets
 	appended, err := p.log.AppendWith(b, o.Now, logOptions)
 	switch {

@@ -39,6 +39,16 @@ func (p *Partition) Read(ctx context.Context, leaderEpoch int32, r storage.Read)
 	return p.log.Read(ctx, r)
 }
 
+// SyncTo blocks until an append with NoFastCommit that ends at offset is durable, in any flush mode.
+// After an error the outcome is unknown.
+func (p *Partition) SyncTo(ctx context.Context, offset int64) error {
+	err := p.log.Sync(ctx)
+	if kafka.CodeOf(err) == kafka.NotLeaderOrFollower && p.log.Offsets().HighWatermark >= offset {
+		return nil // the log has moved to another broker after the upload
+	}
+	return err
+}
+
 // CountSent records that bytes were sent to a consumer. It is separate from Read
 // because a fetch may read several times before it responds.
 func (p *Partition) CountSent(bytes int) { p.traffic.sent.Add(int64(bytes)) }

@@ -19,6 +19,8 @@ const (
 	Format4 Format = 4
 	// Format5 adds the tenant key total_retention.
 	Format5 Format = 5
+	// Format6 adds dead-letter topics, and groups that have one.
+	Format6 Format = 6
 )
 
 // ClusterCacheDir is the subdirectory of data.dir that a broker uses in cluster mode.

@@ -224,6 +224,9 @@ type AppendOptions struct {
 	// appends then fail with NotEnoughReplicas.
 	EvenIfStalled bool
 
+	// NoFastCommit makes a remote log commit the batch only when the bucket has it.
+	NoFastCommit bool
+
 	// Repeatable, if set, lets a remote log make a fast commit of a coordinator's batch.
 	Repeatable *Repeatable
 

@@ -20,12 +20,7 @@ import (
 // the earliest offset.
 func runShareBroker(t *testing.T) *groupBroker {
 	b := runGroupBroker(t)
-	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "share.auto.offset.reset", Value: new("earliest")}, {Name: "share.isolation.level", Value: new("read_committed")}}}}}
-	resp, err := req.RequestWith(t.Context(), b.client)
-	b.must(err)
-	b.must(kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+	harness.SetGroupConfigs(t, b.client, "g", "share.auto.offset.reset=earliest", "share.isolation.level=read_committed")
 	return b
 }
 

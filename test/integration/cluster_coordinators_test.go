@@ -31,8 +31,9 @@ type spreadCluster struct {
 	topic kafka.TopicID
 }
 
-func startSpreadCluster(t *testing.T) *spreadCluster {
-	c := &spreadCluster{t: t, Cluster: brokertest.StartCluster(t, 3, func(cfg *broker.Config) { cfg.Cluster.Shards = 1 })}
+func startSpreadCluster(t *testing.T, options ...func(*broker.Config)) *spreadCluster {
+	options = append(options, func(cfg *broker.Config) { cfg.Cluster.Shards = 1 })
+	c := &spreadCluster{t: t, Cluster: brokertest.StartCluster(t, 3, options...)}
 	c.topic = c.dial(topicBroker).newTopic("t")
 	c.move(txn.LogID, txnBroker)
 	c.move(group.LogID, groupBroker)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/group"
@@ -19,8 +20,8 @@ func (c *spreadCluster) shareClient(id kafka.BrokerID) *shareClient {
 
 // startShareCluster returns a cluster with ten records for the share group "g", and a
 // member that is connected to their leader.
-func startShareCluster(t *testing.T) (*spreadCluster, *shareClient) {
-	c := startSpreadCluster(t)
+func startShareCluster(t *testing.T, options ...func(*broker.Config)) (*spreadCluster, *shareClient) {
+	c := startSpreadCluster(t, options...)
 	b := record.NewBuilder(record.None)
 	for range 10 {
 		b.Add(time.Now().UnixMilli(), nil, []byte("v"))

@@ -22,6 +22,7 @@ type tenantFixtures struct {
 	since          released.Release
 	clusterVersion int
 	newKeys        string // besides those of populate
+	deadLetters    bool   // a group of the tenant has a dead-letter topic
 }
 
 // TestReleasedTenants opens data format 3 and version 2 of a cluster, which add stored tenants.
@@ -43,6 +44,12 @@ func TestReleasedTotalRetention(t *testing.T) {
 	soak.NeverRaced(t)
 	const keys = "shop.total_retention=512MiB"
 	tenantFixtures{name: "total-retention", since: "0.9.0", clusterVersion: 5, newKeys: keys}.check(t)
+}
+
+// TestReleasedDeadLetters opens data format 6 and version 6 of a cluster.
+func TestReleasedDeadLetters(t *testing.T) {
+	soak.NeverRaced(t)
+	tenantFixtures{name: "dead-letters", since: "0.10.0", clusterVersion: 6, deadLetters: true}.check(t)
 }
 
 func (x tenantFixtures) check(t *testing.T) {
@@ -83,6 +90,10 @@ func (x tenantFixtures) populate(t *testing.T, address string) {
 	} {
 		noErrors(t, p.alterTenants(ops, false))
 	}
+	if x.deadLetters {
+		p.newTopic("shop.dlq", acceptsLetters)
+		noErrors(t, p.setGroupConfig("shop.g", letterTopic, "shop.dlq"), p.setGroupConfig("shop.g", letterCopies, "true"))
+	}
 	if x.newKeys != "" {
 		noErrors(t, p.alterTenants(x.newKeys, false))
 	}
@@ -97,6 +108,12 @@ func describeTenantState(t *testing.T, address string) string {
 			state += fmt.Sprintf("%s=%s ", part.EntityType, deref(part.EntityName))
 		}
 		state += fmt.Sprintln(entry.Values)
+	}
+	if !topicID(p, "shop.dlq").IsZero() {
+		target := p.oneConfig(groupConfigType, "shop.g", letterTopic)
+		const topicConfigType = 2
+		state += fmt.Sprintf("dead letters: topic=%s enabled=%s copies=%s\n", target,
+			p.oneConfig(topicConfigType, target, acceptsLetters.Name), p.oneConfig(groupConfigType, "shop.g", letterCopies))
 	}
 	return state
 }

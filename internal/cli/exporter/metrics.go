@@ -36,6 +36,9 @@ var (
 	rejectionsDesc = brokerDesc("rejections_total", "Requests that exceeded a limit, also in observe mode.", "resource")
 	rejectingDesc  = brokerDesc("rejecting", "1 if a request was rejected within the last minute.", "resource")
 
+	failedDesc = brokerDesc("group_failed_records_total",
+		"Records of a share group that were rejected or reached the delivery limit.", "group", "outcome")
+
 	omittedDesc        = brokerDesc("omitted_applications", "Applications that did not fit into the broker's report.")
 	appRateDesc        = applicationDesc("bytes_per_second", "Byte rate of an application.", "quota")
 	appConnectionsDesc = applicationDesc("connections", "Open connections of an application.")
@@ -130,6 +133,19 @@ func (s samples) addStatus(status stored.Status) {
 	}
 	for _, a := range status.Applications {
 		s.with(a.User, a.Application).addApplication(a)
+	}
+	s.addShareGroups(status.ShareGroups)
+}
+
+func (s samples) addShareGroups(groups []stored.ShareGroupStatus) {
+	failed := map[[2]string]int64{} // shortened names can be equal
+	for _, g := range groups {
+		failed[[2]string{g.Group, "written"}] += g.Written
+		failed[[2]string{g.Group, "no_target"}] += g.NoTarget
+		failed[[2]string{g.Group, "dropped"}] += g.Dropped
+	}
+	for labels, n := range failed {
+		s.out <- prometheus.MustNewConstMetric(failedDesc, prometheus.CounterValue, float64(n), s.with(labels[:]...).labels...)
 	}
 }
 

@@ -38,6 +38,7 @@ func scrapeEverything() string {
 			Rates:        []stored.RateStatus{{Quota: "produce", Rate: 5, Limit: 7, Share: 8}, {Quota: "request", Rate: 1, Limit: 2}},
 			Resources:    []stored.ResourceStatus{{Resource: "storage", Used: 3, Limit: 4, FairLimit: 3}},
 			Applications: []stored.ApplicationStatus{app, app},
+			ShareGroups:  []stored.ShareGroupStatus{{Group: "g", Written: 1, NoTarget: 2, Dropped: 3}, {Group: "g", Dropped: 4}},
 		}},
 		{Status: stored.Status{Broker: 2}, Err: errors.New("no response")},
 	}})
@@ -53,6 +54,7 @@ func TestMissingBrokerHasNoValues(t *testing.T) {
 		`application_throttled_ratio{application="a\"\n` + "\ufffd" + `",broker="1",tenant="shop",user="shop"} 0.75`,
 		`quota="fetch",tenant="shop",user="shop"} 6`, `resource="disk",tenant="shop",user="shop"} 0.25`,
 		`kaasd_team_application_waiting_ratio{application=`,
+		`outcome="written",tenant="shop"} 1`, `outcome="no_target",tenant="shop"} 2`, `outcome="dropped",tenant="shop"} 7`,
 	} {
 		if n := strings.Count(page, want); n != 1 {
 			t.Errorf("got %s %d times, want once in:\n%s", want, n, page)

@@ -11,7 +11,7 @@ import (
 const (
 	formatVersion = 1
 	// MaxVersion is the highest version of a cluster that this release can serve.
-	MaxVersion = 5
+	MaxVersion = 6
 
 	// FastCommitVersion is the version of a cluster that has turned on fast commits. Unlike the
 	// others, it belongs to no data format, and a higher one does not imply it; see UsedFastCommits.

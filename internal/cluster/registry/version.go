@@ -15,7 +15,7 @@ func VersionFor(f storage.Format) int { return versionByFormat[f] }
 
 // versionByFormat needs a row for each new format, with a version above FastCommitVersion.
 var versionByFormat = [...]int{
-	1, storage.Format1: 1, storage.Format2: 1, storage.Format3: 2, storage.Format4: 3, storage.Format5: 5,
+	1, storage.Format1: 1, storage.Format2: 1, storage.Format3: 2, storage.Format4: 3, storage.Format5: 5, storage.Format6: 6,
 }
 
 // missingBefore says what a release lacks if it does not know a version.
@@ -24,6 +24,7 @@ var missingBefore = [MaxVersion + 1]string{
 	3: "cannot read the tenant keys restricted, protected and self_service, or tenants from tenants.file",
 	4: "would take over a partition without the records of its fast commits",
 	5: "cannot read the tenant key total_retention",
+	6: "cannot read dead-letter topics, or groups that have one",
 }
 
 // UsedFastCommits reports whether the cluster has ever turned on fast commits.

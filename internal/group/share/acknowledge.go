@@ -107,6 +107,8 @@ func (p *partition) acknowledge(a Ack, renewed *lock) {
 				s.lock = renewed
 			case Release:
 				p.release(s)
+			case Reject:
+				p.fail(s, Rejected)
 			default:
 				p.finish(s)
 			}

@@ -72,6 +72,7 @@ func (g *Group) prepare(env *Env, pos *Position) error {
 		start = pos.Initial
 	}
 	if start != NoOffset && max(start, pos.LogStart) > current {
+		g.abandonLetters(pos.Key, pos.LogStart, errRetention)
 		g.edit(pos.Key, func(p *partition) { p.advance(max(start, pos.LogStart)) })
 	}
 	return nil
@@ -89,7 +90,7 @@ func (p *partition) locate(pos *Position, s *session, limit int64) {
 	}
 	if pos.Records == 0 {
 		p.full = true
-		if oldest := p.spans[0].lock; oldest.owner == s {
+		if oldest := p.spans[0].lock; oldest != nil && oldest.owner == s {
 			pos.BlockedSince = oldest.since
 		}
 	}

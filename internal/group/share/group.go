@@ -52,6 +52,10 @@ type Env struct {
 type Group struct {
 	*epoch.Group[Subscription, *Subscription]
 
+	// HasTarget reports whether the group has a dead-letter topic. Nil means that it has none.
+	HasTarget func() bool
+	failures  failures
+
 	topics     map[kafka.TopicID]*topic // by ID, so a recreated topic starts afresh
 	stateBytes int64
 	lastAck    int64 // Unix ms
@@ -118,6 +122,9 @@ func (g *Group) edit(k Key, f func(*partition)) {
 	p := g.partition(k)
 	before := *p
 	f(p)
+	if p.failed {
+		g.admitFailures(k, p)
+	}
 	p.normalize()
 	g.stateBytes += p.size() - before.size()
 	if p.dirty && !before.dirty {
@@ -177,6 +184,7 @@ func (g *Group) dropTopic(id kafka.TopicID) bool {
 	}
 	g.stateBytes -= topicSize
 	for i := range t.partitions {
+		g.abandonLetters(Key{id, int32(i)}, t.partitions[i].end(), errDeleted)
 		g.stateBytes -= t.partitions[i].size()
 	}
 	delete(g.topics, id)
@@ -187,6 +195,14 @@ func (g *Group) dropTopic(id kafka.TopicID) bool {
 
 // HasTopic reports whether the group has state for a topic.
 func (g *Group) HasTopic(id kafka.TopicID) bool { return g.topics[id] != nil }
+
+// TopicName returns the name of a topic for which the group has state, or "".
+func (g *Group) TopicName(id kafka.TopicID) string {
+	if t := g.topics[id]; t != nil {
+		return t.name
+	}
+	return ""
+}
 
 // TopicIDs yields the topics for which the group has state.
 func (g *Group) TopicIDs() iter.Seq[kafka.TopicID] { return maps.Keys(g.topics) }

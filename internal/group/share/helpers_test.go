@@ -74,7 +74,9 @@ func (f *fixture) save(snapshot bool) {
 
 func (f *fixture) restart() {
 	f.save(false)
+	hasTarget := f.HasTarget
 	f.Group = New()
+	f.HasTarget = hasTarget
 	for _, data := range f.saved {
 		f.must(f.Replay(f.env.Now, data))
 	}

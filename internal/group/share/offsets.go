@@ -71,6 +71,7 @@ func (g *Group) AlterOffsets(env *Env, starts map[Key]int64, ahead ...Key) error
 		g.track(t.ID, t.Name, t.Partitions)
 	}
 	for k, start := range starts {
+		g.abandonLetters(k, g.partition(k).end(), errReset)
 		g.edit(k, func(p *partition) { p.reset(start) })
 	}
 	for _, k := range ahead {

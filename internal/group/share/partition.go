@@ -15,9 +15,13 @@ type delivery struct {
 	lock  *lock // non-nil if acquired
 	count int16 // deliveries so far
 	done  bool
+
+	cause   Cause // set while a failed record waits for its letter
+	writing bool  // BeginLetters has seen this failure
 }
 
-func (d delivery) available() bool { return d.lock == nil && !d.done }
+func (d delivery) available() bool { return d.lock == nil && !d.done && !d.waiting() }
+func (d delivery) waiting() bool   { return d.cause != 0 }
 
 // span is the offsets [from, to), which all have the same state.
 type span struct {
@@ -34,6 +38,7 @@ type partition struct {
 	leaderEpoch int32 // of the last Locate
 	full        bool  // a fetch is waiting for start to advance
 	freed       bool  // the current edit has made records available
+	failed      bool  // the current edit has made records wait
 	ahead       bool  // start was set beyond the end of the log, and nothing was delivered since
 	unsaved
 }
@@ -111,7 +116,7 @@ func (p *partition) finish(s *span) {
 // release unlocks a span. It is delivered again unless it has reached the limit.
 func (p *partition) release(s *span) {
 	if int(s.count) >= s.lock.deliveryLimit {
-		p.finish(s)
+		p.fail(s, LimitReached)
 		return
 	}
 	s.lock = nil

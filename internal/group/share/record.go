@@ -106,7 +106,7 @@ func (p *partition) takeRecord(index int32) partitionRecord {
 		changed = p.overlapping(p.changedFrom, p.changedTo)
 	}
 	for _, s := range changed {
-		if s.lock != nil { // saved as it was before the acquisition
+		if s.lock != nil || s.waiting() { // saved as it was before the acquisition
 			s.delivery = delivery{count: s.count - 1}
 		}
 		r.spans = append(r.spans, s)

@@ -22,6 +22,7 @@ type modelRecord struct {
 	expires time.Time
 	count   int16
 	done    bool
+	cause   Cause // set while it waits for its letter
 }
 
 // simulation compares a group with a model that tracks each offset separately.
@@ -31,16 +32,24 @@ type simulation struct {
 	model    []modelRecord
 	scans    map[string]*Scan   // of fetches in progress
 	received map[string][]Range // what each member believes it holds
+	writing  []Failure          // letters on their way
 }
 
 // With racing fetches, lost responses, disconnects, compaction and restarts, no record
-// has two owners, none is skipped, and none is delivered after its acknowledgement.
+// has two owners, none is skipped, and none is delivered after its acknowledgement. With a
+// target, no failed record is finished before its letter is durable.
 func TestDeliverySimulation(t *testing.T) {
 	forEachSeed(t, func(f *fixture, rng *rand.Rand) {
 		s := &simulation{fixture: f, rng: rng, scans: map[string]*Scan{}, received: map[string][]Range{}}
+		hasTarget := rng.IntN(2) == 0
+		s.HasTarget = func() bool { return hasTarget }
 		for range 600 {
+			if rng.IntN(6) == 0 {
+				s.stepLetters(rng.IntN(8))
+			}
 			s.step(string(rune('a' + rng.IntN(3))))
 			s.save(rng.IntN(100) == 0)
+			s.checkWaiting()
 		}
 		s.drain()
 	})
@@ -85,11 +94,52 @@ func (s *simulation) step(member string) {
 	default:
 		s.restart()
 		s.releaseWhere(func(r *modelRecord) bool { r.count--; return true })
+		s.writing = nil
+		for i, r := range s.model {
+			if r.cause != 0 {
+				s.model[i] = modelRecord{count: r.count - 1}
+			}
+		}
+	}
+}
+
+// stepLetters makes the first letters of the last attempt durable, and begins the next.
+func (s *simulation) stepLetters(durable int) {
+	durable = min(durable, len(s.writing))
+	for _, f := range s.writing[:durable] {
+		r := &s.model[f.Offset]
+		if f.Cause != r.cause || f.Deliveries != r.count {
+			s.t.Fatalf("got the letter %+v for %+v", f, *r)
+		}
+		*r = modelRecord{done: true}
+	}
+	s.FinishLetters(testKey, s.writing, slices.Repeat([]Outcome{Written}, durable), nil)
+	s.writing = s.BeginLetters(testKey, 6)
+}
+
+func (s *simulation) checkWaiting() {
+	for offset, r := range s.model {
+		if r.cause == 0 {
+			continue
+		}
+		if got := s.partition(testKey).overlapping(int64(offset), int64(offset)+1); len(got) == 0 || !got[0].waiting() {
+			s.t.Fatalf("offset %d has no letter, but is %+v", offset, got)
+		}
+	}
+}
+
+func (s *simulation) fail(r *modelRecord, cause Cause) {
+	*r = modelRecord{count: r.count, cause: cause}
+	if !s.HasTarget() {
+		*r = modelRecord{done: true}
 	}
 }
 
 func (s *simulation) release(r *modelRecord) {
-	r.owner, r.done = "", int(r.count) >= s.env.Config.Share.DeliveryLimit
+	r.owner = ""
+	if int(r.count) >= s.env.Config.Share.DeliveryLimit {
+		s.fail(r, LimitReached)
+	}
 }
 
 func (s *simulation) releaseWhere(match func(*modelRecord) bool) {
@@ -109,7 +159,7 @@ func (s *simulation) fetch(member string, scan *Scan, limits Limits) []Range {
 	for _, got := range a.Ranges {
 		for offset := got.FirstOffset; offset <= got.LastOffset; offset++ {
 			r := &s.model[offset]
-			if r.owner != "" || r.done || got.DeliveryCount != r.count+1 || offset < sent[0].From || offset >= sent[len(sent)-1].To {
+			if r.owner != "" || r.done || r.cause != 0 || got.DeliveryCount != r.count+1 || offset < sent[0].From || offset >= sent[len(sent)-1].To {
 				s.t.Fatalf("acquired %+v in batches %v, but offset %d is %+v", got, sent, offset, *r)
 			}
 			*r = modelRecord{owner: member, expires: s.env.Now.Add(30 * time.Second), count: got.DeliveryCount}
@@ -143,6 +193,8 @@ func (s *simulation) acknowledgeRange(member string, got Range, types []int8) {
 		switch r := &s.model[offset]; types[int(offset-got.FirstOffset)%len(types)] {
 		case Renew:
 			r.expires = s.env.Now.Add(30 * time.Second)
+		case Reject:
+			s.fail(r, Rejected)
 		case Release:
 			s.release(r)
 		default:
@@ -158,6 +210,7 @@ func (s *simulation) drain() {
 	}
 	s.releaseWhere(func(*modelRecord) bool { return true })
 	for range s.logEnd {
+		s.stepLetters(len(s.writing))
 		for _, got := range s.fetch("a", s.scan("a"), noLimits) {
 			s.acknowledgeRange("a", got, []int8{Accept})
 		}

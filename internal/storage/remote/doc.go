@@ -25,7 +25,7 @@
 //  1. Append keeps a copy of the batch if FastCommits.For has its kind and the budget allows it
 //     (see fast_budget.go). Offsets are the appends with AppendOptions.Repeatable. Records are
 //     the batches of topics, except transactional ones, markers, those of logs with
-//     Config.OwnFlush and appends with KeepOffsets. All other batches are exempt.
+//     Config.OwnFlush and appends with KeepOffsets or NoFastCommit. All other batches are exempt.
 //  2. The next transaction of the commit loop also writes, as one value, the copies that
 //     continue their logs' high watermarks. A copy behind a batch without one waits until
 //     that batch is committed.

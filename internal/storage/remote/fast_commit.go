@@ -131,7 +131,7 @@ func (l *Log) claimCopy(b record.Batch, o storage.AppendOptions) copyClaim {
 		return copyClaim{stream{l.id.Topic, r.Group}, r.Tenant, !fast.Covers(FastOffsets)}
 	}
 	// KeepOffsets moves a topic, whose source may be deleted as soon as the last batch is acknowledged.
-	exempt := b.Transactional() || l.partition.IsInternal() || l.config.OwnFlush || o.KeepOffsets
+	exempt := b.Transactional() || l.partition.IsInternal() || l.config.OwnFlush || o.KeepOffsets || o.NoFastCommit
 	return copyClaim{stream{topic: l.id.Topic}, l.config.Holding.Tenant(), exempt || !fast.Covers(FastRecords)}
 }
 

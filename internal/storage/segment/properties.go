@@ -21,6 +21,7 @@ import (
 // formats are the supported values of the version key.
 var formats = map[string]storage.Format{
 	"1": storage.Format1, "2": storage.Format2, "3": storage.Format3, "4": storage.Format4, "5": storage.Format5,
+	"6": storage.Format6,
 }
 
 // ErrUnsupportedVersion reports a data directory in a format that this release cannot read.

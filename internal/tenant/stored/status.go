@@ -28,6 +28,10 @@ type Status struct {
 	// TotalRetention is set if the tenant has one. Combine it with Plus.
 	TotalRetention *RetentionStatus `json:"total_retention,omitempty"`
 
+	// ShareGroups are those that this broker coordinates and the client may describe. The ones with the
+	// fewest failed records are left out if the list is too long.
+	ShareGroups []ShareGroupStatus `json:"share_groups,omitempty"`
+
 	Rates        []RateStatus        `json:"rates"`        // produce, fetch, and request if it is limited
 	Resources    []ResourceStatus    `json:"resources"`    // those that are used, limited or were rejected
 	Users        []UserStatus        `json:"users"`        // with open connections, most first
@@ -84,6 +88,14 @@ type ResourceStatus struct {
 	Rejections int64 `json:"rejections"`
 	// Rejecting is set if a request was rejected within the last minute. Any broker's counts.
 	Rejecting bool `json:"rejecting,omitempty"`
+}
+
+// ShareGroupStatus counts the failed records of a share group by outcome, since its coordinator loaded it.
+type ShareGroupStatus struct {
+	Group    string `json:"group"`
+	Written  int64  `json:"failed_written"`
+	NoTarget int64  `json:"failed_no_target"`
+	Dropped  int64  `json:"failed_dropped"`
 }
 
 // UserStatus counts the open connections of one user.
@@ -154,6 +166,11 @@ func (s Status) Encode() string {
 		}
 	}
 	s.Resources = append([]ResourceStatus{}, s.Resources...)
+	groups := slices.Clone(s.ShareGroups)
+	for i := range groups {
+		groups[i].Group = kafka.TruncateName(groups[i].Group)
+	}
+	s.ShareGroups, _ = entriesWithin(groups, maxStatusBytes/4)
 
 	// The available bytes are measured with empty lists and the longest possible counts.
 	frame := s

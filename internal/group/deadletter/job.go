@@ -1,0 +1,156 @@
+package deadletter
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
+)
+
+// jobTimeout ends a job's waits for the store and for its copies, during which others wait behind it.
+const jobTimeout = 20 * time.Second
+
+// job is a request on its way through a producer.
+type job struct {
+	WriteRequest
+	ctx  context.Context
+	done chan error
+
+	// The producer owns these until it has sent to done.
+	response WriteResponse
+	log      *partition.Partition
+	end      int64 // the offset after the last letter, or 0
+	bytes    int
+}
+
+// serve appends the first letters of a job.
+func (p *producer) serve(j *job) error {
+	ctx, cancel := context.WithTimeout(j.ctx, jobTimeout)
+	defer cancel()
+	o := &p.w.opts
+	target, err := j.Route.check(o.Metadata.Image())
+	if err != nil {
+		return err
+	}
+	if j.log, err = p.w.partition(j.Route.Target); err != nil {
+		return err
+	}
+	if err := p.claim(ctx, target); err != nil {
+		return err
+	}
+	turn, appended := o.Backlog.AdmitProduce(p.turn(), &p.flow, p.lastBytes)
+	if appended != nil {
+		defer appended()
+	}
+	if err := p.awaitStore(ctx, turn); err != nil {
+		return kafka.Hide(kafka.RequestTimedOut, err)
+	}
+	if j.Route.Copy {
+		takeSlot(p.w.builds, p.turn())
+		defer p.w.builds.Release()
+	}
+	letters, err := p.prepare(ctx, j, target)
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return kafka.Errorf(kafka.LeaderNotAvailable, "read the failed records: %w", err)
+	}
+	// The target or the source may have gone to another tenant during the waits.
+	if target, err = j.Route.check(o.Metadata.Image()); err != nil {
+		return err
+	}
+	return j.append(letters, partition.AppendOptions{
+		Topic: &target.Settings, Now: time.Now(), NoFastCommit: true, DecompressionBytes: o.DecompressionBytes,
+		Writer: p.turn(), Waiter: waiter(p.turn()), Client: p.owner,
+	})
+}
+
+// claim gives an auto-created target to the group's owner, as its first Produce request would. The
+// letters would otherwise count for nobody's storage.
+func (p *producer) claim(ctx context.Context, target *metadata.Topic) error {
+	if p.owner.IsZero() || !target.Origin.AwaitsWriter() {
+		return nil
+	}
+	_, err := p.w.opts.Metadata.Update(ctx, func(d *metadata.Draft) error { return d.SetFirstWriter(target.ID, p.owner) })
+	return err
+}
+
+// prepare returns the first letters of a job, at least one.
+func (p *producer) prepare(ctx context.Context, j *job, target *metadata.Topic) ([]letter, error) {
+	letters := make([]letter, min(len(j.Failures), 1+p.batchBytes/j.Route.letterBytes()))
+	for i := range letters {
+		letters[i].Failure = j.Failures[i]
+	}
+	if !j.Route.Copy {
+		return letters, nil
+	}
+	r := ReadRequest{Source: j.Route.Source, Reader: p.turn(), Bytes: p.batchBytes, MaxRecord: target.Settings.MaxMessageBytes}
+	for _, l := range letters {
+		r.Offsets = append(r.Offsets, l.Offset)
+	}
+	read, err := p.w.readFromLeader(ctx, r)
+	for i, original := range read.Records {
+		letters[i].original = original
+	}
+	return letters[:len(read.Records)], err
+}
+
+// append appends letters as one batch, and adds their outcomes to the response. If the target can never
+// accept that batch, it tries each half, and at last a letter without its copy.
+func (j *job) append(letters []letter, o partition.AppendOptions) error {
+	batch := j.Route.encode(letters, o.Now)
+	at, invalid, err := j.log.Append(batch, o)
+	switch {
+	case err == nil:
+		j.end = at.NextOffset
+		j.bytes += len(batch)
+		j.response.Outcomes = append(j.response.Outcomes, slices.Repeat([]share.Outcome{share.Written}, len(letters))...)
+		return nil
+	case isFull(err):
+		j.response.Refused = len(letters)
+		j.explain(err.Error())
+		return err
+	case !isPermanent(err):
+		return err
+	case len(letters) > 1:
+		half := len(letters) / 2
+		if err := j.append(letters[:half], o); err != nil {
+			return err
+		}
+		return j.append(letters[half:], o)
+	case len(letters[0].original) > 0:
+		return j.append([]letter{{Failure: letters[0].Failure}}, o)
+	case len(invalid) > 0:
+		j.explain(invalid[0].Message)
+	default:
+		j.explain(kafka.MessageOf(err))
+	}
+	j.response.Outcomes = append(j.response.Outcomes, share.Dropped)
+	return nil
+}
+
+func (j *job) explain(reason string) {
+	if j.response.Reason == "" {
+		j.response.Reason = fmt.Sprintf("the dead-letter topic rejects the letter: %s", reason)
+	}
+}
+
+func isFull(err error) bool {
+	_, overLimit := errors.AsType[*tenant.Rejection](err)
+	return overLimit || errors.Is(err, vfs.ErrFull)
+}
+
+func isPermanent(err error) bool {
+	switch kafka.CodeOf(err) {
+	case kafka.MessageTooLarge, kafka.RecordListTooLarge, kafka.InvalidRecord:
+		return true
+	}
+	return false
+}

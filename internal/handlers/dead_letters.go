@@ -1,0 +1,73 @@
+package handlers
+
+import (
+	"slices"
+
+	"kaasd/internal/codec"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/namespace"
+	"kaasd/internal/tenant/stored"
+)
+
+// parseGroupConfig validates and normalizes a group config. The name of a dead-letter topic is stored
+// in full, so that it keeps its meaning when the tenant's namespace is turned on or off.
+func parseGroupConfig(names *namespace.Namespace, name, value string) (string, error) {
+	p, known := metadata.GroupProperty(name)
+	if !known {
+		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a group config of this broker", name)
+	}
+	value, err := p.Parse(value)
+	if err != nil || name != metadata.DeadLetterTopicConfig {
+		return value, err
+	}
+	topic := names.Inward(codec.TopicName, value)
+	if err := names.Check(kafka.TopicResource(topic)); err != nil {
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s: %s", name, kafka.MessageOf(err))
+	}
+	return topic, nil
+}
+
+// describeGroupConfigs returns a group's configs, with the client's name for the dead-letter topic.
+// That is empty if the topic is outside its namespace, and so gets no letters.
+func (c *call) describeGroupConfigs(group string) []metadata.Entry {
+	entries := c.image.GroupConfigs(group)
+	for i := range entries {
+		if e := &entries[i]; e.Value.Name == metadata.DeadLetterTopicConfig {
+			e.Text = c.names.Local(kafka.TopicResource(e.Text))
+			e.Synonyms[0].Text = e.Text
+		}
+	}
+	return entries
+}
+
+// authorizeDeadLetters checks a group's next configs, if they make the broker write more for the client.
+func (c *call) authorizeDeadLetters(m *metadata.Image, group string, next map[string]string) error {
+	current := &m.GroupConfig(group).Share
+	target := next[metadata.DeadLetterTopicConfig]
+	beginsCopies := next[metadata.DeadLetterCopyConfig] == "true" && !current.CopyFailed
+	writesMore := target != current.DeadLetterTopic || beginsCopies
+	if target == "" || !writesMore {
+		return nil
+	}
+	r := kafka.TopicResource(target)
+	if c.names.Local(r) == "" { // set before a change of tenants; the other errors would reveal its name
+		return kafka.Errorf(kafka.InvalidConfig, "the dead-letter topic of group %q is outside the namespace (set %s)",
+			group, metadata.DeadLetterTopicConfig)
+	}
+	if err := c.authorize(kafka.OpWrite, r); err != nil {
+		return err
+	}
+	return m.CheckDeadLetterTenant(group, target)
+}
+
+// withVisibleGroups keeps the groups of a status that the client may describe, under its names for them.
+func (c *call) withVisibleGroups(status stored.Status) stored.Status {
+	status.ShareGroups = slices.DeleteFunc(status.ShareGroups, func(g stored.ShareGroupStatus) bool {
+		return !c.isAuthorized(kafka.OpDescribe, kafka.GroupResource(g.Group))
+	})
+	for i, g := range status.ShareGroups {
+		status.ShareGroups[i].Group = c.names.Local(kafka.GroupResource(g.Group))
+	}
+	return status
+}

@@ -1,0 +1,196 @@
+//go:build !nocluster
+
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage/remote"
+	"kaasd/internal/tenant/stored"
+	"kaasd/test/released"
+)
+
+const (
+	letterTopic   = metadata.DeadLetterTopicConfig
+	letterCopies  = metadata.DeadLetterCopyConfig
+	failedRecords = "kaasd_group_failed_records_total"
+)
+
+var acceptsLetters = topicConfig(metadata.DeadLetterEnableConfig, "true")
+
+func (p *rawClient) setGroupConfig(group, name, value string) error {
+	r := message.IncrementalAlterConfigsResource{ResourceType: groupConfigType, ResourceName: group,
+		Configs: []message.IncrementalAlterConfigsConfig{{Name: name, Value: &value}}}
+	req := &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{r}}
+	result := call[message.IncrementalAlterConfigsResponse](p, 1, req).Responses[0]
+	if result.ErrorCode == kafka.NoError {
+		return nil
+	}
+	return kafka.Errorf(result.ErrorCode, "%s", deref(result.ErrorMessage))
+}
+
+// oneConfig returns the value of a config, and checks that its first synonym agrees.
+func (p *rawClient) oneConfig(resourceType int8, resource, name string) string {
+	r := message.DescribeConfigsResource{ResourceType: resourceType, ResourceName: resource, ConfigurationKeys: []string{name}}
+	req := &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{r}, IncludeSynonyms: true}
+	result := call[message.DescribeConfigsResponse](p, 4, req).Results[0]
+	if len(result.Configs) != 1 {
+		p.t.Fatalf("describe %s of %q: got %+v", name, resource, result)
+	}
+	config := result.Configs[0]
+	if len(config.Synonyms) > 0 && *config.Synonyms[0].Value != *config.Value {
+		p.t.Errorf("%s is %q, but its synonym is %q", name, *config.Value, *config.Synonyms[0].Value)
+	}
+	return *config.Value
+}
+
+// readLetters returns the source, offset, group and size of the value of each letter in the topic "dlq".
+func readLetters(t *testing.T, p *rawClient) string {
+	var letters []string
+	for _, b := range batches(t, p.fetchOne(12, fetchRequest("dlq", 0)).Records.Bytes) {
+		for r := range b.Records() {
+			letters = append(letters, fmt.Sprintf("%s %s %s %d", r.Headers[0].Value, r.Headers[2].Value, r.Headers[3].Value, len(r.Value)))
+		}
+	}
+	return strings.Join(letters, ", ")
+}
+
+// startLetterTeams gives alice the namespace "shop.", with an import and the restricted member bob.
+func startLetterTeams(t *testing.T) (b *brokertest.Broker, operator, team *rawClient) {
+	b = brokertest.Start(t, withCredentials(t, credentials(t, alice, bob)), withAnonymousSuperUser)
+	operator = dial(t, b.Plain)
+	noErrors(t, operator.setGroupConfig("shop.old", letterTopic, "web.secret"))
+	noErrors(t, operator.alterTenants("web.users=web;web.prefix=web.;shop.users=alice,bob;shop.admins=alice;shop.restricted=bob;"+
+		"shop.prefix=shop.;shop.namespace=true;shop.imports=clicks=web.events", false))
+	return b, operator, dialAs(t, b.SASL, alice.name, alice.password)
+}
+
+func TestTeamKeepsItsDeadLetters(t *testing.T) {
+	t.Parallel()
+	b, operator, team := startLetterTeams(t)
+	team.newTopic("dlq", acceptsLetters)
+	noErrors(t, team.setGroupConfig("g", letterTopic, " dlq "), team.setGroupConfig("g", letterCopies, "true"))
+	expectEqual(t, "the team's target", team.oneConfig(groupConfigType, "g", letterTopic), "dlq")
+	expectEqual(t, "the stored target", operator.oneConfig(groupConfigType, "shop.g", letterTopic), "shop.dlq")
+
+	m := &shareClient{rawClient: team, topic: team.newTopic("t")}
+	m.produceBytes("t", 5)
+	m.expect("create the group", m.alterOffset("g", "t", 0), "")
+	m.expect("fetch", m.shareFetch(0, nil), "0-0x1")
+	m.expect("reject", m.acknowledge(ackRange(0, 0, share.Reject)), "")
+	eventually(t, "the letter is written", func() bool { return scrape(t, b).sum(failedRecords, "group", "shop.g", "outcome", "written") == 1 })
+	expectEqual(t, "letters", readLetters(t, team), "t 0 g 5")
+
+	groupsOf := func(p *rawClient, tenant string) string {
+		var status stored.Status
+		noErrors(t, json.Unmarshal([]byte(p.oneConfig(brokerConfigType, "", "kaasd.tenant."+tenant+".status")), &status))
+		return fmt.Sprint(status.ShareGroups)
+	}
+	expectEqual(t, "the team's status", groupsOf(team, "shop"), "[{g 1 0 0}]")
+	expectEqual(t, "a restricted member's", groupsOf(dialAs(t, b.SASL, bob.name, bob.password), "shop"), "[]")
+	expectEqual(t, "another tenant's", groupsOf(operator, "web"), "[]")
+}
+
+func TestNoNameSendsDeadLettersToAnotherTenant(t *testing.T) {
+	t.Parallel()
+	_, operator, team := startLetterTeams(t)
+	for _, name := range []string{"__x", ".", "..", "a b", "a,b", "\x00web.dlq", "shop.dlq", strings.Repeat("x", 249)} {
+		expectEqual(t, name, kafka.CodeOf(team.setGroupConfig("g", letterTopic, name)), kafka.InvalidConfig)
+	}
+	expectEqual(t, "an import", kafka.CodeOf(team.setGroupConfig("g", letterTopic, "clicks")), kafka.TopicAuthorizationFailed)
+	noErrors(t, team.setGroupConfig("g", letterTopic, "web.dlq"))
+	expectEqual(t, "the stored target", operator.oneConfig(groupConfigType, "shop.g", letterTopic), "shop.web.dlq")
+	for group, target := range map[string]string{"shop.g": "web.dlq", "web.g": "dlq", "g": "shop.dlq"} {
+		expectRejected(t, operator.setGroupConfig(group, letterTopic, target), "the same tenant")
+	}
+
+	expectEqual(t, "a target from before the tenants", team.oneConfig(groupConfigType, "old", letterTopic), "")
+	expectRejected(t, team.setGroupConfig("old", letterCopies, "true"), `group "old" is outside the namespace`)
+	noErrors(t, team.setGroupConfig("old", "share.delivery.count.limit", "3"), team.setGroupConfig("old", letterTopic, ""))
+}
+
+func TestDeadLettersNeedWriteOnTheirTarget(t *testing.T) {
+	t.Parallel()
+	b, _, team := startLetterTeams(t)
+	member := dialAs(t, b.SASL, bob.name, bob.password)
+	allow := func(args ...string) {
+		newProgram(t, released.Current).mustRun("", append([]string{"acl", "add", "--user", "bob", "--bootstrap-server", b.Plain}, args...)...)
+	}
+	allow("--group", "shop.g", "--operation", "alter-configs")
+	noErrors(t, team.setGroupConfig("g", letterTopic, "dlq"), member.setGroupConfig("g", letterTopic, "dlq"))
+	for name, value := range map[string]string{letterTopic: "other", letterCopies: "TRUE"} {
+		expectEqual(t, name, kafka.CodeOf(member.setGroupConfig("g", name, value)), kafka.TopicAuthorizationFailed)
+	}
+	noErrors(t, member.setGroupConfig("g", letterTopic, ""))
+	allow("--topic", "shop.other", "--operation", "write")
+	noErrors(t, member.setGroupConfig("g", letterTopic, "other"), member.setGroupConfig("g", letterCopies, "true"))
+}
+
+func TestOnlyDeadLettersInUseRaiseTheFormat(t *testing.T) {
+	t.Parallel()
+	for name, use := range map[string]func(*rawClient){
+		"topic": func(p *rawClient) { p.newTopic("dlq", topicConfig(metadata.DeadLetterEnableConfig, " TRUE")) },
+		"group": func(p *rawClient) { noErrors(t, p.setGroupConfig("g", letterTopic, "dlq")) },
+	} {
+		dir := t.TempDir()
+		format := func() string {
+			properties, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
+			noErrors(t, err)
+			return matches(`(?m)^version=(\d+)`, properties)[0]
+		}
+		p := dial(t, brokertest.Start(t, withDataDir(dir)).Plain)
+		p.newTopic("plain", topicConfig(metadata.DeadLetterEnableConfig, "false"))
+		noErrors(t, p.setGroupConfig("g", letterTopic, ""), p.setGroupConfig("g", letterCopies, "true"))
+		expectEqual(t, "format before a "+name, format(), "2")
+		use(p)
+		expectEqual(t, "format after a "+name, format(), "6")
+	}
+}
+
+// startLetterCluster puts the coordinator, the source and the target on three brokers. The member holds ten records.
+func startLetterCluster(t *testing.T, options ...func(*broker.Config)) (c *spreadCluster, m *shareClient, target kafka.TopicID) {
+	c, m = startShareCluster(t, options...)
+	admin := c.dial(groupBroker)
+	target = admin.newTopic("dlq", acceptsLetters)
+	c.move(target, txnBroker)
+	noErrors(t, admin.setGroupConfig("g", letterTopic, "dlq"), admin.setGroupConfig("g", letterCopies, "true"))
+	m.expect("fetch", m.shareFetch(0, nil), "0-9x1")
+	return c, m, target
+}
+
+func (c *spreadCluster) awaitLetters(written float64) {
+	eventually(c.t, "the letters are written", func() bool {
+		return scrape(c.t, c.Broker(groupBroker)).sum(failedRecords, "outcome", "written") == written
+	})
+}
+
+func TestDeadLettersAcrossThreeBrokers(t *testing.T) {
+	t.Parallel()
+	c, m, target := startLetterCluster(t, func(c *broker.Config) { c.Cluster.Fast.Rate = remote.MaxFastRate })
+	expectClusterVersion(t, c.Cluster, 6)
+	m.expect("reject", m.acknowledge(ackRange(0, 2, share.Reject, share.Accept, share.Reject)), "")
+	c.awaitLetters(2)
+	exempt := func() float64 {
+		return scrape(t, c.Broker(txnBroker)).sum("kaasd_cluster_fast_commit_fallbacks_total", "reason", "exempt")
+	}
+	expectEqual(t, "batches that were exempt from fast commits", exempt(), 1)
+
+	c.Links(txnBroker).Bucket.CutOff()
+	m.expect("reject while the target cannot upload", m.acknowledge(ackRange(3, 3, share.Reject)), "")
+	eventually(t, "the letter is appended", func() bool { return exempt() >= 2 })
+	m.expect("progress", c.shareClient(groupBroker).describeOffset("g", "t"), "start=3 lag=7")
+	c.Kill(txnBroker)
+	c.awaitLetters(3)
+	expectEqual(t, "letters", readLetters(t, c.owner(target)), "t 0 g 1, t 2 g 1, t 3 g 1")
+}
