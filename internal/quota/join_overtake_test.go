@@ -45,10 +45,32 @@ func TestNewestConnectionsUseTheRateOfAbandonedRequests(t *testing.T) {
 			t.Fatalf("%s: got the releases %v, want %v", step.name, released, step.released)
 		}
 	}
-	for i, want := range map[int]bool{0: false, 1: true, 5: true, 6: false} {
+	for i, want := range map[int]bool{0: true, 1: true, 5: true, 6: false} {
 		if got := held[i].Overtaken(); got != want {
 			t.Errorf("connection %d: got overtaken %t, want %t", i, got, want)
 		}
+	}
+}
+
+func TestManyAbandonedRequestsAtOnceReleaseFew(t *testing.T) {
+	e, now := chargedEnforcer(5000)
+	var held []*Mute
+	for len(held) < 200 {
+		if m := e.Client("alice", "").Join(model.Produce, 1000, now); m != nil {
+			m.AllowOvertaking()
+			held = append(held, m)
+		}
+	}
+	now = now.Add(25 * time.Second)
+	for _, m := range held[:60] {
+		m.Done()
+	}
+	for _, m := range held[:60] {
+		m.PassTurn(now)
+	}
+	released := slices.DeleteFunc(held[60:], func(m *Mute) bool { return m.Remaining(now) > 0 })
+	if len(released) != 4 { // at each end of the queue, one and a second of credit
+		t.Errorf("%d seconds of the rate were released at once, want 4", len(released))
 	}
 }
 

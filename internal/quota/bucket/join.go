@@ -76,7 +76,6 @@ type holdEntry struct {
 	perUnit float64
 
 	// See join_overtake.go. holdQueues.mu guards these.
-	number      uint64
 	since       int64 // ticks
 	mayOvertake bool
 	notBefore   int64 // ticks: when the debts of its other limits are paid
@@ -97,7 +96,8 @@ func (h *holdQueues) push(m *Mute, size int, now int64) {
 	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize, perUnit: m.limit.perUnit}
 	q.size += size
 	q.arrivals++
-	m.held.number = q.arrivals
+	m.queue = q
+	m.number = q.arrivals
 	m.held.since = now
 }
 
@@ -110,6 +110,7 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	q, wait := h.byBucket[m.bucket], m.until-now
 	if m.held.overtakes {
 		m.until = min(m.until, now)
+		m.hadTurn = true
 		h.removeLocked(m)
 		return 0
 	}
@@ -130,6 +131,7 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 		late := min(-wait, max(now-m.bucket.zeroAt.Load(), 0), m.limit.burst)
 		q.releasedAt, q.releasedSize = now-late, m.held.size
 		q.released = m
+		m.hadTurn = true
 		h.removeLocked(m)
 	}
 	return wait
@@ -150,7 +152,9 @@ func (m *Mute) PassTurn(now time.Time) {
 		q.mutes.Front().Value.(*Mute).wake()
 	}
 	at := m.bucket.meter.clock.Ticks(now)
-	q.releaseOverdue(m.bucket, at)
+	if m.hadTurn {
+		q.releaseOverdue(m.bucket, at)
+	}
 	q.releaseNewest(m.bucket, at)
 }
 
@@ -164,7 +168,6 @@ func (h *holdQueues) removeLocked(m *Mute) {
 	q := h.byBucket[m.bucket]
 	q.mutes.Remove(m.held.element)
 	q.size -= m.held.size
-	m.overtaken = m.held.number < q.newestOvertaker
 	m.held = nil
 	if head := q.mutes.Front(); head != nil {
 		head.Value.(*Mute).wake()

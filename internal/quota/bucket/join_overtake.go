@@ -8,7 +8,8 @@ package bucket
 // are charged, and a debt stops the overtaking, so the rate holds.
 //
 // Distant clients can also leave faster than the queue finds that out, one at a time. It would then grow
-// without bound, and a patient client's wait with it. So each abandoned request also releases one that is overdue.
+// without bound, and a patient client's wait with it. So a released request that proves abandoned also gives
+// its place to one that is overdue.
 const (
 	// overdueWait is below Java's request timeout. A much shorter one would serve kafka-go's requests just
 	// as they time out, which stores copies.
@@ -56,7 +57,7 @@ func (e *holdEntry) canOvertake(now int64) bool {
 }
 
 func (q *holdQueue) overtake(m *Mute) {
-	q.newestOvertaker = max(q.newestOvertaker, m.held.number)
+	q.newestOvertaker = max(q.newestOvertaker, m.number)
 	m.held.overtakes = true
 	m.wake()
 }
@@ -87,5 +88,11 @@ func (m *Mute) Replace(shorter *Mute) {
 	}
 }
 
-// Overtaken reports whether a newer connection was released first. It may follow Done.
-func (m *Mute) Overtaken() bool { return m.overtaken }
+// Overtaken reports whether a newer connection has been released ahead of its turn, also since the release
+// of m. It may follow Done.
+func (m *Mute) Overtaken() bool {
+	h := &m.bucket.meter.holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return m.queue != nil && m.number < m.queue.newestOvertaker
+}

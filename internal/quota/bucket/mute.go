@@ -24,7 +24,10 @@ type Mute struct {
 	held    *holdEntry    // non-nil while it is queued by Join
 	index   int32         // in muteSet.all, guarded by its mu
 
-	overtaken bool // set when it leaves the queue of Join
+	// Its place in the queue of Join, which is still needed after the release.
+	queue   *holdQueue
+	number  uint64
+	hadTurn bool // it was released, and did not just leave
 }
 
 // Start begins a mute for t. The caller must call Done.
