@@ -81,6 +81,7 @@ type conn struct {
 	work           time.Duration // upper bound of CPU time in reads since lastActive
 	sliceStart     time.Time     // when the goroutine last blocked or yielded
 	largestFrame   int           // bytes of the largest frame that was read completely
+	speed          speed         // at which its Produce requests arrive
 	first, end     int           // buf[first:end] is read but not yet consumed
 	toDiscard      int           // unread bytes of a frame that will not be served
 	oneWay         bool          // the current request is one-way; see one_way.go

@@ -87,6 +87,9 @@
 //	abort        dropped              discarded, with a         discarded        life is canceled,
 //	                                  warning                                    and ctx with it
 //
+// In all other cases, the connection's own goroutine meets an error: an EOF, a timeout, a bad
+// frame or a failed handler. It sends the pipelined responses, discards unread input and closes.
+//
 // One-way requests (Session.OneWay) are those with acks=0. A connection is paused
 // while it is muted, has a parked request or waits for memory.
 //

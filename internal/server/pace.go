@@ -78,6 +78,36 @@ func (p *progress) add(bytes int, took time.Duration) {
 	}
 }
 
+// speed tells a tenant's nearby applications from its fleet on a narrow link.
+type speed uint8
+
+const (
+	unknownSpeed speed = iota
+	lowSpeed
+	highSpeed
+)
+
+const (
+	nearbyRoundTrip = 5 * time.Millisecond
+	fastByteTime    = time.Microsecond // 1 MB/s
+)
+
+func (p *progress) speed() speed {
+	if p.reading > nearbyRoundTrip+time.Duration(p.size)*fastByteTime {
+		return lowSpeed
+	}
+	return highSpeed
+}
+
+// isFast goes by the last large Produce request, and before the first one by the round trip.
+func (c *conn) isFast() bool {
+	if c.speed != unknownSpeed {
+		return c.speed == highSpeed
+	}
+	roundTrip := c.roundTrip()
+	return roundTrip > 0 && roundTrip < nearbyRoundTrip
+}
+
 // arrival shows the monitor a large frame while its connection waits for the client.
 type arrival struct {
 	mu     sync.Mutex

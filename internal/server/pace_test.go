@@ -73,7 +73,17 @@ func (s *senders) fleet(number, size, rate int, owner func(i int) mempool.Owner)
 
 // nearby returns how long a request takes that arrives at once.
 func (s *senders) nearby(owner mempool.Owner, size int) time.Duration {
+	return s.connect(owner).timeRequest(size)
+}
+
+// connectFast returns a connection that has shown its speed. A pipe has no round trip to go by.
+func (s *senders) connectFast(owner mempool.Owner) *client {
 	c := s.connect(owner)
+	c.timeRequest(8000)
+	return c
+}
+
+func (c *client) timeRequest(size int) time.Duration {
 	start := time.Now()
 	c.send(framed(make([]byte, size)))
 	c.receive()
@@ -112,9 +122,11 @@ func TestSlowFleetLosesNothingAndDelaysNobody(t *testing.T) {
 	}{
 		"one user":            {30, 500_000, oneUser},
 		"a tenant's users":    {30, 500_000, tenantUsers},
+		"waiting for minutes": {60, 1_000_000, tenantUsers},
 		"with small requests": {80, 200_000, tenantUsers},
 	} {
 		withSenders(t, func(t *testing.T, s *senders) {
+			sibling := s.connectFast(mempool.Owner{Tenant: "fleet", Name: "application"})
 			s.fleet(tt.number, tt.size, 14_000, tt.owner)
 			contended := false
 			for int(s.served.Load()+s.closed.Load()) < tt.number {
@@ -122,6 +134,9 @@ func TestSlowFleetLosesNothingAndDelaysNobody(t *testing.T) {
 				contended = contended || s.pools.produce.Stats().Waiting > 0
 				if took := s.nearby(otherTeam, 1_000_000); took > 0 {
 					t.Fatalf("%s: another team waited %v", name, took)
+				}
+				if took := sibling.timeRequest(16_000) + sibling.timeRequest(500_000); took > 0 {
+					t.Fatalf("%s: a fast user of the fleet's tenant waited %v", name, took)
 				}
 				if tt.size > mempool.LargeBytes && s.nearby(tt.owner(0), 100_000) > 0 {
 					t.Fatalf("%s: a small request waited for large ones of its owner", name)
@@ -160,12 +175,13 @@ func TestLargeRequestIsServedBesideTricklers(t *testing.T) {
 		"the same owner":             {oneUser, oneUser(0), 1_000_000, 180 * time.Second},
 	} {
 		withSenders(t, func(t *testing.T, s *senders) {
+			victim := s.connectFast(tt.victim)
 			s.fleet(200, tt.size, 2000, tt.tricklers)
 			time.Sleep(10 * time.Second)
 			if took := s.nearby(otherTeam, 8000); took > 5*time.Second {
 				t.Errorf("%s: a small request waited %v", name, took)
 			}
-			took := s.nearby(tt.victim, 1_000_000)
+			took := victim.timeRequest(1_000_000)
 			if took > tt.bound {
 				t.Errorf("%s: waited %v, want at most %v", name, took, tt.bound)
 			}

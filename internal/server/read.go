@@ -245,6 +245,8 @@ func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, e
 // the buffer has space left, the last read includes the head of the next frame.
 func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame, error) {
 	f.reservation.Large = int64(size)*f.weight > mempool.LargeBytes
+	produce := f.pool == c.server.pools.produce
+	f.reservation.Fast = produce && c.isFast()
 	c.pool.Store(f.pool)
 	c.startSliceIfWaited(time.Now())
 	pace := c.minimumPace()
@@ -276,6 +278,9 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 		windowBytes += n
 	}
 	c.first, c.end = 0, copy(c.buf[:], f.buffer.Bytes[size:p.have])
+	if produce {
+		c.speed = p.speed()
+	}
 	c.largestFrame = max(c.largestFrame, size)
 	return f.buffer.Bytes[:size:size], f, nil
 }

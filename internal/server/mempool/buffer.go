@@ -59,18 +59,22 @@ func (b *Buffer) Free() {
 // so announcing a large frame costs little. The first 256 KiB are allocated at
 // once, unless more than half of the pool is in use.
 //
-// In a pool with a reserve, a large frame then gets up to 1 MiB in its second step. With small steps,
-// many slow senders would all stop halfway, and finish one by one in the overflow slot.
+// Once an eighth of a pool with a reserve is in use, a large frame gets MinBuffer and then up to
+// 1 MiB. With small steps, many slow senders would all stop halfway, and finish one by one in the
+// overflow slot.
 func (p *Pool) NextBufferSize(have, size int) int {
 	switch {
 	case have >= maxPooled:
 		return capacity(min(size, 2*have))
 	case have >= LargeBytes:
 		return capacity(min(size, 4*have, maxPooled))
+	case p.little > 0 && size > LargeBytes && p.Stats().Used > p.little:
+		if have == 0 {
+			return MinBuffer
+		}
+		return capacity(min(size, maxPooled))
 	case p.Stats().Used <= p.limit/2:
 		return capacity(min(size, LargeBytes))
-	case p.little > 0 && have > 0 && size > LargeBytes:
-		return capacity(min(size, maxPooled))
 	}
 	return capacity(min(size, 4*have, LargeBytes))
 }

@@ -8,9 +8,9 @@
 // A fleet on a narrow link can keep its memory for many seconds. A pool with a
 // reserve therefore lets a reservation fill it only this far:
 //
-//	         its owner is light   otherwise
-//	small    16/16                13/16
-//	large    15/16                12/16
+//	         its owner is light   it is fast, and its user is light   otherwise
+//	small    16/16                14/16                               13/16
+//	large    15/16                14/16                               12/16
 //
 // An owner is light if it then holds at most an eighth of the pool. For a small
 // reservation only its other small ones count, so it still passes large ones.

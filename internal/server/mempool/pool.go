@@ -15,6 +15,9 @@ const LargeBytes = 256 << 10
 // lookahead is how many waiters per owner are scanned for one that fits.
 const lookahead = 64
 
+// headStart lets a fast reservation pass slower ones, but not starve them.
+const headStart = 20 * time.Second
+
 // ErrStopped is returned by Wait when its stop channel is closed.
 var ErrStopped = errors.New("stopped waiting for request memory")
 
@@ -23,6 +26,7 @@ var ErrStopped = errors.New("stopped waiting for request memory")
 type Reservation struct {
 	Owner Owner
 	Large bool // the final size exceeds LargeBytes
+	Fast  bool // its bytes are expected to arrive at once
 
 	account *account // nil before the first Reserve
 	held    int64
@@ -30,6 +34,7 @@ type Reservation struct {
 	seq     uint64    // order of the first Reserve
 	need    int64     // additional bytes, while waiting
 	since   time.Time // of that wait
+	turn    time.Time // of its first wait, less any head start
 	ready   chan struct{}
 }
 
@@ -107,6 +112,12 @@ func (p *Pool) Reserve(r *Reservation, n int64) bool {
 	}
 	r.need, r.ready = n, make(chan struct{})
 	r.since = time.Now()
+	if r.turn.IsZero() {
+		r.turn = r.since
+		if r.Fast {
+			r.turn = r.turn.Add(-headStart)
+		}
+	}
 	i, _ := r.queueIndex()
 	r.account.waiting = slices.Insert(r.account.waiting, i, r)
 	p.waiting++
@@ -186,14 +197,16 @@ func (p *Pool) fits(r *Reservation, n int64) bool {
 // limitFor returns how far r may fill the pool with n more bytes. The package comment has the table.
 func (p *Pool) limitFor(r *Reservation, n int64) int64 {
 	switch share := r.account.share; {
-	case r.Large && share.held+n <= p.little:
+	case !r.Large && (p.little == 0 || share.small+n <= p.little):
+		return p.limit
+	case share.held+n <= p.little:
 		return p.limit - p.headroom/4
-	case r.Large:
-		return p.limit - p.headroom
-	case p.little > 0 && share.small+n > p.little:
+	case r.Fast && r.account.held+n <= p.little:
+		return p.limit - p.headroom/2
+	case !r.Large:
 		return p.limit - p.headroom*3/4
 	}
-	return p.limit
+	return p.limit - p.headroom
 }
 
 func (p *Pool) add(r *Reservation, n int64) {
@@ -257,6 +270,7 @@ func (p *Pool) goesBefore(a, b *Reservation) bool {
 	return cmp.Or(
 		cmp.Compare(p.weight(a.account), p.weight(b.account)),
 		cmp.Compare(a.account.held-a.held, b.account.held-b.held),
+		a.turn.Compare(b.turn),
 		cmp.Compare(a.seq, b.seq),
 	) < 0
 }

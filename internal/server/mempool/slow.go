@@ -11,7 +11,7 @@ const (
 	// EqualOwnersWait is when a waiter whose owner holds nothing else displaces any other owner.
 	// It is below the clients' default request.timeout.ms.
 	EqualOwnersWait = 20 * time.Second
-	// SameOwnerWait is when a waiter displaces requests of its own owner too.
+	// SameOwnerWait is when a fast waiter displaces requests of its own owner too.
 	SameOwnerWait = 90 * time.Second
 )
 
@@ -49,7 +49,7 @@ func (p *Pool) displacesAbove(r *Reservation, now time.Time) int64 {
 		return math.MaxInt64 // only the overflow slot helps it
 	case waited >= EqualOwnersWait && held == r.held:
 		return 0
-	case waited >= SameOwnerWait:
+	case waited >= SameOwnerWait && r.Fast:
 		return held - 1
 	}
 	return held + r.need

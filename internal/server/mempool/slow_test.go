@@ -18,6 +18,7 @@ func TestWhomAWaiterDisplaces(t *testing.T) {
 		"holds less":            {other, 300 * kib, false, 0},
 		"holds as much":         {other, 512 * kib, false, EqualOwnersWait},
 		"same tenant":           {sibling, 300 * kib, false, SameOwnerWait},
+		"slow itself":           {device, 300 * kib, false, time.Hour},
 		"needs the slot":        {other, 2048 * kib, false, time.Hour},
 		"slot of another owner": {other, 2048 * kib, true, 0},
 		"slot of its tenant":    {sibling, 300 * kib, true, SameOwnerWait},
@@ -31,7 +32,7 @@ func TestWhomAWaiterDisplaces(t *testing.T) {
 			}
 			pool.Reserve(r, 512*kib)
 		}
-		waiter := &Reservation{Owner: tt.waiter, Large: true}
+		waiter := &Reservation{Owner: tt.waiter, Large: true, Fast: tt.waiter == sibling}
 		pool.Reserve(waiter, tt.need)
 		waited := time.Duration(0)
 		for waited < time.Hour && pool.SelectSlow([]Parked{pool.Park(slow, time.Time{})}, waiter.since.Add(waited)) < 0 {
