@@ -17,7 +17,7 @@ func (c *Cluster) BrokerIDs(ctx context.Context) ([]int32, error) {
 // Pin returns a Cluster whose quota requests and Identify go to one broker. It shares
 // the connections of c, and only c must be closed.
 func (c *Cluster) Pin(id int32) *Cluster {
-	return &Cluster{Client: c.Client, Address: fmt.Sprint("broker ", id), Pinned: &id}
+	return &Cluster{Client: c.Client, Address: fmt.Sprint("broker ", id), Pinned: &id, throttles: c.throttles}
 }
 
 // Via returns a Cluster whose quota requests go to the broker that identified itself as k,

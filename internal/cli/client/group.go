@@ -123,6 +123,15 @@ func (c *Cluster) shareOffsets(ctx context.Context, group string) (offsets, lags
 	return offsets, lags, err
 }
 
+// PrepareCommits fills kgo's caches with the coordinators of groups and the IDs of topics. SetGroupOffsets
+// then takes one round trip instead of three, and reports any failure.
+func (c *Cluster) PrepareCommits(ctx context.Context, groups, topics []string) {
+	if len(groups) > MaxChanges {
+		_, _ = c.committedOffsets(ctx, groups)
+		_, _ = c.admin().ListTopics(kadm.WithAuthorizedOps(ctx), topics...)
+	}
+}
+
 // SetGroupOffsets changes the offsets of a group without members, and creates the group
 // if necessary. It returns the partitions that it changed, also with an error.
 func (c *Cluster) SetGroupOffsets(ctx context.Context, g Group, offsets Offsets) ([]TopicPartition, error) {

@@ -41,6 +41,7 @@ type Cluster struct {
 
 	settings      settings // of Connect, with only the mechanism that was accepted
 	produceErrors *produceErrors
+	throttles     *throttles
 }
 
 // Connect connects and authenticates. If the options allow several SASL
@@ -102,12 +103,15 @@ func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
 		opts = append(slices.Clip(opts), kgo.WithHooks(&throttleNote{notef: s.notef}))
 	}
 	observed := newProduceErrors()
-	c, err := Dial(ctx, s.address, append(slices.Clip(opts), observed.dialer(s.tls), kgo.WithHooks(observed))...)
+	announced := &throttles{}
+	opts = append(slices.Clip(opts), observed.dialer(s.tls, announced), kgo.WithHooks(observed, announced))
+	c, err := Dial(ctx, s.address, opts...)
 	if err != nil {
 		return nil, err
 	}
 	c.settings = s
 	c.produceErrors = observed
+	c.throttles = announced
 	return c, nil
 }
 
@@ -119,7 +123,7 @@ func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error
 	if err != nil {
 		return nil, exit.Usagef("%s: %w", address, err)
 	}
-	c := &Cluster{Client: client, Address: address, produceErrors: newProduceErrors()}
+	c := &Cluster{Client: client, Address: address, produceErrors: newProduceErrors(), throttles: &throttles{}}
 	if err := c.waitReachable(ctx, &progress); err != nil {
 		c.Close()
 		return nil, err

@@ -59,17 +59,25 @@ func (c *Cluster) positions(ctx context.Context, groups []Group) (all, shareLags
 	all = map[string]Offsets{}
 	shareLags = map[string]Offsets{}
 	var names []string
+	var shareGroups []string
 	for _, g := range groups {
-		if !g.IsShare() {
+		if g.IsShare() {
+			shareGroups = append(shareGroups, g.Name)
+		} else {
 			names = append(names, g.Name)
-			continue
 		}
-		offsets, lags, shareErr := c.shareOffsets(ctx, g.Name)
-		if shareErr == nil {
-			all[g.Name] = offsets
-			shareLags[g.Name] = lags
+	}
+	type progress struct{ offsets, lags Offsets }
+	read := func(ctx context.Context, name string) (progress, error) {
+		offsets, lags, err := c.shareOffsets(ctx, name)
+		return progress{offsets, lags}, err
+	}
+	for name, r := range ReadEach(ctx, shareGroups, read) {
+		if r.Err == nil {
+			all[name] = r.Value.offsets
+			shareLags[name] = r.Value.lags
 		}
-		err = cmp.Or(err, shareErr)
+		err = cmp.Or(err, r.Err)
 	}
 	committed, offsetsErr := c.committedOffsets(ctx, names)
 	maps.Copy(all, committed)

@@ -38,7 +38,8 @@ func (p Partition) SameTopic(other Partition) bool {
 
 // Partitions returns the partitions of a topic in order. It does not create the topic.
 func (c *Cluster) Partitions(ctx context.Context, topic string) ([]Partition, error) {
-	detail, err := c.topicDetail(ctx, topic)
+	// The option renews kgo's cache, which can lack a new topic or partition. The requests below then use it.
+	detail, err := c.topicDetail(kadm.WithAuthorizedOps(ctx), topic)
 	if err != nil {
 		return nil, err
 	}
@@ -68,13 +69,18 @@ func (c *Cluster) SelectPartitions(ctx context.Context, topic string, indexes []
 	if err != nil {
 		return nil, err
 	}
+	return Select(topic, partitions, indexes)
+}
+
+// Select is SelectPartitions for a result of Partitions, which it does not change.
+func Select(topic string, partitions []Partition, indexes []int32) ([]Partition, error) {
 	for _, index := range indexes {
 		if index < 0 || int(index) >= len(partitions) {
 			return nil, exit.Usagef("topic %s has no partition %d (the last is %d)", topic, index, len(partitions)-1)
 		}
 	}
 	if len(indexes) > 0 {
-		partitions = slices.DeleteFunc(partitions, func(p Partition) bool { return !slices.Contains(indexes, p.Index) })
+		partitions = slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool { return !slices.Contains(indexes, p.Index) })
 	}
 	for _, p := range partitions {
 		if p.Err != nil {
@@ -114,11 +120,13 @@ func (c *Cluster) AddPartitions(ctx context.Context, topic string, total int32, 
 		update = c.admin().ValidateUpdatePartitions
 	}
 	request := "the new partitions of topic " + topic
-	results, err := update(ctx, int(total), topic)
-	if r := results[topic]; r.Err != nil {
-		return c.rejection(request, r.Err, r.ErrMessage)
-	}
-	return c.RequestError(request, err)
+	return c.retryMutation(ctx, func() error {
+		results, err := update(ctx, int(total), topic)
+		if r := results[topic]; r.Err != nil {
+			return c.rejection(request, r.Err, r.ErrMessage)
+		}
+		return c.RequestError(request, err)
+	})
 }
 
 // TopicConfig is the effective value of a topic config.

@@ -121,7 +121,7 @@ func newProduceErrors() *produceErrors {
 }
 
 // dialer returns the option for connections that report to e. They use TLS unless config is nil.
-func (e *produceErrors) dialer(config *tls.Config) kgo.Opt {
+func (e *produceErrors) dialer(config *tls.Config, announced *throttles) kgo.Opt {
 	plain := &net.Dialer{Timeout: 2 * timeout}
 	dial := plain.DialContext
 	if config != nil {
@@ -132,7 +132,7 @@ func (e *produceErrors) dialer(config *tls.Config) kgo.Opt {
 		if err != nil {
 			return nil, err
 		}
-		return &observedConn{Conn: conn, errors: e}, nil
+		return &observedConn{Conn: throttledConn{conn, announced}, errors: e}, nil
 	})
 }
 

@@ -76,19 +76,25 @@ func (c *Cluster) listTopics(ctx context.Context) ([]Topic, kadm.TopicDetails, e
 // CreateTopic creates a topic with optional configuration overrides.
 func (c *Cluster) CreateTopic(ctx context.Context, t Topic, configs map[string]*string) error {
 	request := "the creation of topic " + t.Name
-	r, err := c.admin().CreateTopic(ctx, t.Partitions, t.Replicas, configs, t.Name)
-	if r.Err != nil {
-		return c.rejection(request, r.Err, r.ErrMessage)
-	}
-	return c.RequestError(request, err)
+	return c.retryMutation(ctx, func() error {
+		r, err := c.admin().CreateTopic(ctx, t.Partitions, t.Replicas, configs, t.Name)
+		if r.Err != nil {
+			return c.rejection(request, r.Err, r.ErrMessage)
+		}
+		return c.RequestError(request, err)
+	})
 }
 
 // ValidateTopic checks that CreateTopic would succeed, and returns the values of all configs
 // that the topic would have.
 func (c *Cluster) ValidateTopic(ctx context.Context, t Topic, configs Configs) (map[string]string, error) {
 	request := "the creation of topic " + t.Name
-	results, err := c.admin().ValidateCreateTopics(ctx, t.Partitions, t.Replicas, configs, t.Name)
-	r := results[t.Name]
+	var r kadm.CreateTopicResponse
+	err := c.retryMutation(ctx, func() error { // Kafka charges a validation too
+		results, err := c.admin().ValidateCreateTopics(ctx, t.Partitions, t.Replicas, configs, t.Name)
+		r = results[t.Name]
+		return cmp.Or(r.Err, err)
+	})
 	switch {
 	case r.Err != nil:
 		return nil, c.rejection(request, r.Err, r.ErrMessage)
@@ -105,14 +111,27 @@ func (c *Cluster) ValidateTopic(ctx context.Context, t Topic, configs Configs) (
 	return values, nil
 }
 
+// CanCreateAll reports whether each name either exists, or can be created like t beside all the others.
+func (c *Cluster) CanCreateAll(ctx context.Context, names []string, t Topic, configs Configs) bool {
+	results, err := c.admin().ValidateCreateTopics(ctx, t.Partitions, t.Replicas, configs, names...)
+	for _, r := range results {
+		if r.Err != nil && !errors.Is(r.Err, kerr.TopicAlreadyExists) {
+			return false
+		}
+	}
+	return err == nil
+}
+
 // DeleteTopic deletes a topic and its records.
 func (c *Cluster) DeleteTopic(ctx context.Context, name string) error {
 	request := "the deletion of topic " + name
-	r, err := c.admin().DeleteTopic(ctx, name)
-	if r.Err != nil {
-		return c.rejection(request, r.Err, r.ErrMessage)
-	}
-	return c.RequestError(request, err)
+	return c.retryMutation(ctx, func() error {
+		r, err := c.admin().DeleteTopic(ctx, name)
+		if r.Err != nil {
+			return c.rejection(request, r.Err, r.ErrMessage)
+		}
+		return c.RequestError(request, err)
+	})
 }
 
 // DeleteRecords moves the start offsets of a topic's partitions, and returns those that
