@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
@@ -137,8 +135,7 @@ func (t *topicCopy) run(c *cobra.Command, names []string) error {
 		return err
 	}
 	defer closeSource()
-	// kgo would otherwise remember for 5 s that a new topic does not exist.
-	target, err := t.connect(ctx, t.target, kgo.MetadataMinAge(10*time.Millisecond))
+	target, err := t.connect(ctx, t.target)
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func TestCopyWaitsForATargetThatItCanFinish(t *testing.T) {
 		c := s.plan()
 		spoil(s, c.Topics[0])
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-		if c.prepare(ctx, c.Topics[0]) == nil {
+		if c.prepare(ctx, c.Topics) == nil {
 			t.Errorf("%s: the target counts as ready", name)
 		}
 		cancel()

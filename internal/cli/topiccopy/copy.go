@@ -21,7 +21,9 @@ import (
 
 const (
 	parallelPartitions = 4
-	progressRecords    = 256
+	// parallelChecks applies to the steps that only read, in which a partition holds half as many batches.
+	parallelChecks  = 2 * parallelPartitions
+	progressRecords = 256
 	// readyTimeout limits the wait for a new topic's leaders and configs.
 	readyTimeout = 30 * time.Second
 )
@@ -85,6 +87,7 @@ type Copy struct {
 	omitted      []error          // groups and records that the run leaves out, for which it fails in the end
 	namesOffsets bool             // the target stores a batch only at the offset that it names
 	progress     progress
+	readers      chan struct{} // has an element for each step that withReader runs
 }
 
 // conflict is a failure after which another run cannot continue.
@@ -102,10 +105,9 @@ func (c *Copy) Run(ctx context.Context) (moved []string, err error) {
 		return nil, unfinished(ctx, err)
 	}
 	moved, groupErr := c.moveGroups(ctx)
-	for _, t := range c.Topics {
-		if err := c.Target.AlterTopicConfigs(ctx, t.Target, t.after, false); err != nil {
-			return nil, unfinished(ctx, err)
-		}
+	err = changeTopics(c.Topics, func(t *Topic) error { return c.Target.AlterTopicConfigs(ctx, t.Target, t.after, false) })
+	if err != nil {
+		return nil, unfinished(ctx, err)
 	}
 	return moved, groupErr
 }
@@ -120,8 +122,9 @@ func unfinished(ctx context.Context, err error) error {
 }
 
 func (c *Copy) copyTopics(ctx context.Context) error {
-	for _, t := range c.Topics {
-		if err := c.prepare(ctx, t); err != nil {
+	// The first topic goes alone, so that a missing permission leaves only one without its retention.
+	for _, topics := range [][]*Topic{c.Topics[:1], c.Topics[1:]} {
+		if err := c.prepare(ctx, topics); err != nil {
 			return err
 		}
 	}
@@ -131,11 +134,11 @@ func (c *Copy) copyTopics(ctx context.Context) error {
 		}
 	}
 	remaining := func(p *partition) int64 { return max(p.source.Stable-p.next, 0) }
-	if err := c.eachPartition(ctx, "copying", remaining, c.copyRecords); err != nil {
+	if err := c.eachPartition(ctx, "copying", parallelPartitions, remaining, c.copyRecords); err != nil {
 		return err
 	}
 	unverified := func(p *partition) int64 { return p.taken.records }
-	err := c.eachPartition(ctx, "verifying", unverified, func(ctx context.Context, p *partition) error {
+	err := c.eachPartition(ctx, "verifying", parallelChecks, unverified, func(ctx context.Context, p *partition) error {
 		if err := c.verify(ctx, p); err != nil {
 			return err
 		}
@@ -153,16 +156,30 @@ func (c *Copy) copyTopics(ctx context.Context) error {
 			p.topic.Records += p.end - p.target.Start
 		}
 	}
-	for _, t := range c.Topics {
-		if err := c.raiseStarts(ctx, t, false); err != nil {
-			return err
+	return changeTopics(c.Topics, func(t *Topic) error { return c.raiseStarts(ctx, t, false) })
+}
+
+// changeTopics starts no change after a failure, and returns that of the first topic which has one.
+func changeTopics(topics []*Topic, change func(*Topic) error) error {
+	always := func(error) bool { return true }
+	return cmp.Or(client.ChangeEach(topics, client.MaxChanges, always, change)...)
+}
+
+// prepare creates or alters the targets, and waits until the brokers have applied that.
+func (c *Copy) prepare(ctx context.Context, topics []*Topic) error {
+	if err := changeTopics(topics, func(t *Topic) error { return c.createOrAlter(ctx, t) }); err != nil {
+		return err
+	}
+	wait := func(ctx context.Context, t *Topic) (struct{}, error) { return struct{}{}, c.awaitPrepared(ctx, t) }
+	for _, r := range client.ReadEach(ctx, topics, wait) {
+		if r.Err != nil {
+			return r.Err
 		}
 	}
 	return nil
 }
 
-// prepare creates or alters the target, and waits until the brokers have applied that.
-func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
+func (c *Copy) createOrAlter(ctx context.Context, t *Topic) (err error) {
 	if t.existing == 0 {
 		err = c.Target.CreateTopic(ctx, t.request(), t.during)
 	} else {
@@ -171,9 +188,10 @@ func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
 			err = c.Target.AddPartitions(ctx, t.Target, int32(t.Partitions), false)
 		}
 	}
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+func (c *Copy) awaitPrepared(ctx context.Context, t *Topic) error {
 	return await(ctx, func() error {
 		d, err := Live{c.Target}.Describe(ctx, t.Target)
 		if err != nil {
@@ -195,8 +213,12 @@ func (c *Copy) prepare(ctx context.Context, t *Topic) (err error) {
 
 // await repeats try until it succeeds, is rejected for good, or readyTimeout has passed.
 func await(ctx context.Context, try func() error) error {
-	for deadline := time.Now().Add(readyTimeout); ; {
+	var deadline time.Time
+	for {
 		err := try()
+		if deadline.IsZero() { // the first attempt may have waited for the throttles of other topics
+			deadline = time.Now().Add(readyTimeout)
+		}
 		final := err == nil || client.IsFinal(err)
 		if final || time.Now().After(deadline) || !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return err
@@ -204,18 +226,33 @@ func await(ctx context.Context, try func() error) error {
 	}
 }
 
-// eachPartition runs a step, whose work for a partition is size.
-func (c *Copy) eachPartition(ctx context.Context, step string, size func(*partition) int64, run func(context.Context, *partition) error) error {
+// eachPartition runs a step for up to limit partitions at once. Its work for a partition is size.
+func (c *Copy) eachPartition(
+	ctx context.Context, step string, limit int, size func(*partition) int64, run func(context.Context, *partition) error,
+) error {
 	c.progress.state = output.Progress{Step: step}
 	for _, p := range c.partitions {
 		c.progress.state.Total += size(p)
 	}
 	tasks, ctx := errgroup.WithContext(ctx)
-	tasks.SetLimit(parallelPartitions)
+	tasks.SetLimit(limit)
 	for _, p := range c.partitions {
-		tasks.Go(func() error { return run(ctx, p) })
+		tasks.Go(func() error {
+			holdsHashes := !c.KeepOffsets || p.topic.sourceCleanup.compacts || p.topic.targetCleanup.compacts
+			if holdsHashes {
+				return c.withReader(func() error { return run(ctx, p) })
+			}
+			return run(ctx, p)
+		})
 	}
 	return tasks.Wait()
+}
+
+// withReader runs at most parallelPartitions steps at once, to bound the records and hashes in memory.
+func (c *Copy) withReader(step func() error) error {
+	c.readers <- struct{}{}
+	defer func() { <-c.readers }()
+	return step()
 }
 
 // progress sums the work of the partitions in one step.

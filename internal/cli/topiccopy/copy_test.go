@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -98,7 +97,7 @@ func (s *randomSource) Read(_ context.Context, p *client.Partition, _ int64, _ b
 }
 
 func connect(t *testing.T, address string) *client.Cluster {
-	c := must(client.Dial(t.Context(), address, kgo.MetadataMinAge(10*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner())))
+	c := must(client.Dial(t.Context(), address, kgo.RecordPartitioner(kgo.ManualPartitioner())))
 	t.Cleanup(c.Close)
 	return c
 }

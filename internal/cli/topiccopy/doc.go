@@ -15,6 +15,8 @@
 //  7. The topics get their real configs. This comes last, because a target with new offsets that
 //     has compacted fails step 1, and an interrupted run could then never move its groups.
 //
+// Within a step, the requests for several topics or groups overlap. No step overlaps the next.
+//
 // The target holds all progress, so a run can be killed at any point and repeated. A batch of a
 // killed run can still arrive during the next. kaasd stores a batch only at the offset that it
 // names. For other brokers, a run continues the producer ID and sequence of the target's last

@@ -18,6 +18,14 @@ type move struct {
 	positions map[client.TopicPartition]*position
 }
 
+func (m *move) offsets() client.Offsets {
+	offsets := client.Offsets{}
+	for key, at := range m.positions {
+		offsets[key] = at.target
+	}
+	return offsets
+}
+
 // planGroups finds the groups that have a position in the topics, and fails if one of them has
 // members on the target.
 func (c *Copy) planGroups(ctx context.Context, groups []Group) error {
@@ -92,9 +100,12 @@ func (c *Copy) noteRewinds(ctx context.Context) {
 	if !slices.ContainsFunc(c.partitions, func(p *partition) bool { return p.target.End > p.target.Start }) {
 		return
 	}
-	for _, name := range c.Groups() {
+	read := func(ctx context.Context, name string) (client.Offsets, error) {
+		return c.Target.GroupOffsets(ctx, c.moves[name].group)
+	}
+	for name, r := range client.ReadEach(ctx, c.Groups(), read) {
 		m := c.moves[name]
-		current, _ := c.Target.GroupOffsets(ctx, m.group) // moveGroups reports a group that is rejected
+		current := r.Value // moveGroups reports a group that is rejected
 		for _, key := range current.Sorted() {
 			// Only the positions among the target's records are known yet.
 			if at := m.positions[key]; at != nil && at.target >= 0 && at.target < current[key] {
@@ -107,27 +118,36 @@ func (c *Copy) noteRewinds(ctx context.Context) {
 
 // moveGroups commits the new positions. The error gives those that it could not commit.
 func (c *Copy) moveGroups(ctx context.Context) (moved []string, err error) {
+	var topics []string
+	for _, t := range c.Topics {
+		topics = append(topics, t.Target)
+	}
+	names := c.Groups()
+	c.Target.PrepareCommits(ctx, names, topics)
+	never := func(error) bool { return false }
+	errs := client.ChangeEach(names, client.MaxChanges, never, func(name string) error {
+		_, err := c.Target.SetGroupOffsets(ctx, c.moves[name].group, c.moves[name].offsets())
+		return err
+	})
 	moved = []string{}
 	failures := c.omitted
-	for _, name := range c.Groups() {
+	for i, name := range names {
 		m := c.moves[name]
-		offsets := client.Offsets{}
 		for key, at := range m.positions {
-			offsets[key] = at.target
 			if c.KeepOffsets && at.target != at.source {
 				c.Notef("warning: group %s gets offset %d instead of %d in %s, where the copy ends", name, at.target, at.source, key)
 			}
 		}
-		_, err := c.Target.SetGroupOffsets(ctx, m.group, offsets)
-		if err == nil {
+		if errs[i] == nil {
 			moved = append(moved, name)
 			continue
 		}
+		offsets := m.offsets()
 		var lines []string
 		for _, key := range offsets.Sorted() {
 			lines = append(lines, fmt.Sprintf("%s,%d,%d", key.Topic, key.Partition, offsets[key]))
 		}
-		failures = append(failures, err,
+		failures = append(failures, errs[i],
 			fmt.Errorf("group %s was not moved; its lines for kaasd group reset --from-file are: %s", name, strings.Join(lines, " ")))
 	}
 	return moved, errors.Join(failures...)

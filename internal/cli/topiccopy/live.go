@@ -58,9 +58,8 @@ func (l Live) Describe(ctx context.Context, topic string) (d Description, err er
 // Groups implements Source.
 func (l Live) Groups(ctx context.Context) (groups []Group, err error) {
 	listed, err := l.Cluster.Groups(ctx)
-	for _, g := range listed {
-		offsets, err := l.Cluster.GroupOffsets(ctx, g)
-		groups = append(groups, Group{g, offsets, err})
+	for g, r := range client.ReadEach(ctx, listed, l.Cluster.GroupOffsets) {
+		groups = append(groups, Group{g, r.Value, r.Err})
 	}
 	return groups, err
 }

@@ -65,7 +65,7 @@ func (p *partition) errDeletedKeys(keys keySet) error {
 // matchAll matches each partition, and names all that cannot continue.
 func (c *Copy) matchAll(ctx context.Context) error {
 	existing := func(p *partition) int64 { return p.target.End - p.target.Start }
-	err := c.eachPartition(ctx, "checking the target", existing, func(ctx context.Context, p *partition) error {
+	err := c.eachPartition(ctx, "checking the target", parallelChecks, existing, func(ctx context.Context, p *partition) error {
 		defer c.progress.advance(p.topic.Target, existing(p))
 		p.resumed = p.target.End
 		err := c.match(ctx, p)

@@ -22,6 +22,7 @@ const useAnotherName = "copy to another name with --to, or stop the topic's prod
 // Plan checks that the copy can be made, and changes nothing.
 func Plan(ctx context.Context, o Options) (*Copy, error) {
 	c := &Copy{Options: o, moves: map[string]*move{}, rejected: map[string]error{}, progress: progress{show: o.Progress}}
+	c.readers = make(chan struct{}, parallelPartitions)
 	tenants := o.Source.Tenants(ctx)
 	if (Live{o.Target}).namespace(ctx) != nil {
 		c.unprefixed = tenants
@@ -42,10 +43,8 @@ func Plan(ctx context.Context, o Options) (*Copy, error) {
 	if err != nil && !o.SkipGroups {
 		return nil, err
 	}
-	for _, name := range names {
-		if err := c.planTopic(ctx, name); err != nil {
-			return nil, err
-		}
+	if err := c.planTopics(ctx, names); err != nil {
+		return nil, err
 	}
 	if err := c.rejectedConfigs(); err != nil {
 		return nil, err
@@ -127,15 +126,46 @@ func (c *Copy) targetName(name string) (target, prefix string) {
 	return name, ""
 }
 
-func (c *Copy) planTopic(ctx context.Context, name string) error {
+// planTopics plans several topics at once. Each gets a Copy of its own, so that they share no state,
+// and their notes and errors keep the order of the names.
+func (c *Copy) planTopics(ctx context.Context, names []string) error {
+	type part struct {
+		Copy
+		notes []string
+	}
+	plan := func(ctx context.Context, name string) (*part, error) {
+		p := &part{Copy: Copy{Options: c.Options, unprefixed: c.unprefixed, rejected: map[string]error{}, readers: c.readers}}
+		p.Notef = func(format string, args ...any) { p.notes = append(p.notes, fmt.Sprintf(format, args...)) }
+		return p, p.planTopic(ctx, name, names[0])
+	}
+	for _, r := range client.ReadEach(ctx, names, plan) {
+		p := r.Value
+		for _, note := range p.notes {
+			c.Notef("%s", note)
+		}
+		if r.Err != nil {
+			return r.Err
+		}
+		c.Topics = append(c.Topics, p.Topics...)
+		c.partitions = append(c.partitions, p.partitions...)
+		c.omitted = append(c.omitted, p.omitted...)
+		for key, err := range p.rejected {
+			c.rejected[key] = cmp.Or(c.rejected[key], err)
+		}
+	}
+	return nil
+}
+
+// planTopic adds a topic, which must be of the same tenant as the first.
+func (c *Copy) planTopic(ctx context.Context, name, first string) error {
 	d, err := c.Source.Describe(ctx, name)
 	if err != nil {
 		return err
 	}
 	target, prefix := c.targetName(name)
 	t := &Topic{Source: name, Target: cmp.Or(c.To, target), Partitions: len(d.Partitions), prefix: prefix}
-	if len(c.Topics) > 0 && c.Topics[0].prefix != prefix {
-		return exit.Usagef("%s and %s are not of one tenant, but the target is one namespace (select one with --tenant)", c.Topics[0].Source, name)
+	if _, firstPrefix := c.targetName(first); firstPrefix != prefix {
+		return exit.Usagef("%s and %s are not of one tenant, but the target is one namespace (select one with --tenant)", first, name)
 	}
 	for _, p := range d.Partitions {
 		if c.KeepOffsets && p.Stable > record.MaxGapEnd {
@@ -164,7 +194,7 @@ func (c *Copy) planTopic(ctx context.Context, name string) error {
 	})
 	c.markLongerRetention(t)
 	t.values = configs
-	return c.checkRetention(ctx, t)
+	return c.withReader(func() error { return c.checkRetention(ctx, t) })
 }
 
 // isLive reports whether the source can change.

@@ -332,7 +332,7 @@ func TestLateBatchOfARunThatStoredNothing(t *testing.T) {
 	for _, key := range []string{"a", "of-an-application"} {
 		s.To = key
 		killed := s.plan()
-		s.ok(killed.prepare(ctx, killed.Topics[0]))
+		s.ok(killed.prepare(ctx, killed.Topics))
 		c := s.plan()
 		c.namesOffsets = false
 		s.ok(c.chooseProducers(ctx))

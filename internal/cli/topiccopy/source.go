@@ -13,7 +13,8 @@ import (
 	"kaasd/internal/tenant/stored"
 )
 
-// Source has the topics to copy. Read may be called concurrently for different partitions.
+// Source has the topics to copy. Describe may be called concurrently for different topics, and Read
+// for different partitions.
 type Source interface {
 	Topics(ctx context.Context) ([]string, error)
 	// Tenants returns those whose prefixes are part of the source's names.

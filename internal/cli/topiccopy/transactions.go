@@ -20,7 +20,7 @@ func (c *Copy) planEnd(ctx context.Context, p *client.Partition) error {
 		}
 	case *Backup:
 		if c.KeepOffsets {
-			return c.planBackupEnd(ctx, s, p)
+			return c.withReader(func() error { return c.planBackupEnd(ctx, s, p) })
 		}
 	}
 	return nil
