@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -58,7 +59,13 @@ func TestComparisonCountsTheOffsetsOfTheSource(t *testing.T) {
 		}
 	}
 	c.Run(t.Context())
-	if diff := cmp.Diff([][2]int64{{0, 0}, {0, 5}, {2, 5}, {3, 5}, {4, 5}, {5, 5}}, got); diff != "" {
-		t.Errorf("done and total (-want +got):\n%s", diff)
+	// The topics overlap, so the two offsets of the first can count at any time.
+	var steps []int64
+	for i := 2; i < len(got); i++ {
+		steps = append(steps, got[i][0]-got[i-1][0])
+	}
+	slices.Sort(steps)
+	if !cmp.Equal(steps, []int64{1, 1, 1, 2}) || got[1] != [2]int64{0, 5} || got[5] != [2]int64{5, 5} {
+		t.Errorf("got done and total %v, want 0 to 5 of 5, in three steps of 1 and one of 2", got)
 	}
 }

@@ -47,7 +47,7 @@ type Comparison struct {
 	Skip           []string               // of Skippable
 	Exclude        func(name string) bool // topics and groups
 	// Progress gets the topic or partition that is being read, and how many of the source's
-	// offsets have been compared.
+	// offsets have been compared. Calls do not overlap.
 	Progress func(subject string, done, total int64)
 
 	findings []Finding
@@ -89,44 +89,9 @@ func (c *Comparison) Run(ctx context.Context) []Finding {
 	topics, err := c.Source.Topics(ctx)
 	c.failed("topics", err)
 	c.hiddenTopics(ctx, topics)
-	compared := map[string][]client.Partition{}
 	topics = slices.DeleteFunc(topics, func(t client.Topic) bool { return c.Exclude(t.Name) })
-	sizes := c.countOffsets(ctx, topics)
-	for i, t := range topics {
-		c.Progress(t.Name, c.done, c.total)
-		after := c.done + sizes[i]
-		compared[t.Name] = c.topic(ctx, t.Name)
-		c.done = after // also if the topic was not read
-	}
-	topics, err = c.Source.Topics(ctx)
-	c.failed("topics", err)
-	for _, t := range topics {
-		before, known := compared[t.Name]
-		if !known && !c.Exclude(t.Name) {
-			c.add(Unchecked, "topic "+t.Name, "was created on the source during the comparison")
-		}
-		if before != nil {
-			after, err := c.Source.SelectPartitions(ctx, t.Name, nil)
-			if !c.failed("topic "+t.Name, err) && !slices.EqualFunc(before, after, func(x, y client.Partition) bool { return x.End == y.End }) {
-				c.add(Unchecked, "topic "+t.Name, "the source received records during the comparison")
-			}
-		}
-	}
+	c.checkUnchanged(ctx, c.compareTopics(ctx, topics))
 	return c.findings
-}
-
-// countOffsets sets the total for Progress, and returns each topic's part of it.
-func (c *Comparison) countOffsets(ctx context.Context, topics []client.Topic) []int64 {
-	sizes := make([]int64, len(topics))
-	for i, t := range topics {
-		c.Progress(t.Name, 0, 0)
-		partitions, _ := c.Source.SelectPartitions(ctx, t.Name, nil) // topic reports a failure
-		for _, p := range partitions {
-			sizes[i] += p.End - p.Start
-		}
-		c.total += sizes[i]
-	}
-	return sizes
 }
 
 // RecordsRead returns the number of records that Run has read from both clusters.
@@ -145,11 +110,7 @@ func (c *Comparison) identity(ctx context.Context) {
 // describe. It tries a random name, and a name for each topic pattern in the source's ACLs.
 func (c *Comparison) hiddenTopics(ctx context.Context, listed []client.Topic) {
 	random := uuid.NewString()
-	rejected := func(name string) bool {
-		_, err := c.Source.PartitionCount(ctx, name)
-		return errors.Is(err, kerr.TopicAuthorizationFailed)
-	}
-	if rejected(random) {
+	if _, err := c.Source.PartitionCount(ctx, random); errors.Is(err, kerr.TopicAuthorizationFailed) {
 		c.add(Unchecked, "topics", "the source may hide some (allow Describe on all topics)")
 		return
 	}
@@ -161,6 +122,7 @@ func (c *Comparison) hiddenTopics(ctx context.Context, listed []client.Topic) {
 	for _, t := range listed {
 		tried[t.Name] = true
 	}
+	var names []string
 	for _, a := range acls {
 		name := a.Name
 		if a.Pattern == kmsg.ACLResourcePatternTypePrefixed {
@@ -170,7 +132,10 @@ func (c *Comparison) hiddenTopics(ctx context.Context, listed []client.Topic) {
 			continue
 		}
 		tried[name] = true
-		if rejected(name) {
+		names = append(names, name)
+	}
+	for name, r := range client.ReadEach(ctx, names, c.Source.PartitionCount) {
+		if errors.Is(r.Err, kerr.TopicAuthorizationFailed) {
 			c.add(Unchecked, "topics", "the source may hide %s (allow Describe, or pass --exclude)", strings.Replace(name, random, "*", 1))
 		}
 	}
@@ -185,17 +150,19 @@ func (c *Comparison) loadGroups(ctx context.Context) {
 	if _, err := c.Source.ACLs(ctx); errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		c.add(Unchecked, "groups", "the source may hide some (allow Describe on the cluster)")
 	}
-	for _, g := range sources {
-		if c.Exclude(g.Name) {
-			continue
-		}
-		o := groupOffsets{name: g.Name}
+	sources = slices.DeleteFunc(sources, func(g client.Group) bool { return c.Exclude(g.Name) })
+	read := func(ctx context.Context, g client.Group) (o groupOffsets, err error) {
+		o.name = g.Name
 		o.source, err = c.Source.GroupOffsets(ctx, g)
 		i := slices.IndexFunc(targets, func(t client.Group) bool { return t.Name == g.Name && t.IsShare() == g.IsShare() })
 		if i >= 0 && err == nil {
 			o.target, err = c.Target.GroupOffsets(ctx, targets[i])
 		}
-		if c.failed("group "+g.Name, err) {
+		return o, err
+	}
+	for g, r := range client.ReadEach(ctx, sources, read) {
+		o := r.Value
+		if c.failed("group "+g.Name, r.Err) {
 			continue
 		}
 		if g.IsActive() && len(o.source) > 0 {
@@ -325,7 +292,7 @@ func (c *Comparison) partition(ctx context.Context, source, target client.Partit
 	m := matcher{
 		source:        c.records(ctx, c.Source, source, &err),
 		target:        c.records(ctx, c.Target, target, &err),
-		window:        1 << 20,
+		window:        window,
 		expiredBefore: min(expiredBefore(configs), expiredBefore(targetConfigs)),
 		targetStart:   target.Start,
 		sourceTrimmed: source.Start > 0,
