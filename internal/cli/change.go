@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 )
@@ -43,25 +44,25 @@ func (a *app) approve(f changeFlags, action string, changes [][]string, notes ..
 	return !f.dryRun, nil
 }
 
-// errUnchanged tells forEach that an item needs no change.
-var errUnchanged = errors.New("unchanged")
+// unchangedError tells forEach that an item needs no change. Its text becomes a note.
+type unchangedError struct{ error }
 
-// forEach changes each topic or group and prints those that succeed. It continues after a
-// rejection, but not after losing the broker.
-func (a *app) forEach(kind string, names []string, verb string, change func(name string) error) error {
+func isUnreachable(err error) bool { return exit.Code(err) == exit.Unreachable }
+
+// forEach changes up to limit topics or groups at once, and prints those that succeed. It continues
+// after a rejection, but not after losing the broker.
+func (a *app) forEach(kind string, names []string, verb string, limit int, change func(name string) error) error {
 	changed := []string{}
 	var errs []error
-	for _, name := range names {
-		err := change(name)
-		if errors.Is(err, errUnchanged) {
+	for i, err := range client.ChangeEach(names, limit, isUnreachable, change) {
+		if _, unchanged := errors.AsType[unchangedError](err); unchanged {
+			a.note("%v", err)
 			continue
 		}
 		errs = append(errs, err)
 		if err == nil {
-			changed = append(changed, name)
+			changed = append(changed, names[i])
 			a.out.applied = verb + " " + strings.Join(changed, ", ")
-		} else if exit.Code(err) == exit.Unreachable {
-			break
 		}
 	}
 	if a.json() {

@@ -73,11 +73,15 @@ func selectGroups(ctx context.Context, cluster *client.Cluster, groups []client.
 	if len(names) == 0 {
 		return groups, nil
 	}
-	var errs []error
-	for _, name := range names {
-		if !slices.ContainsFunc(groups, func(g client.Group) bool { return g.Name == name }) {
-			errs = append(errs, unknownGroup(ctx, cluster, groups, name))
+	check := func(ctx context.Context, name string) (found bool, err error) {
+		if slices.ContainsFunc(groups, func(g client.Group) bool { return g.Name == name }) {
+			return true, nil
 		}
+		return false, unknownGroup(ctx, cluster, groups, name)
+	}
+	var errs []error
+	for _, r := range client.ReadEach(ctx, names, check) {
+		errs = append(errs, r.Err)
 	}
 	return slices.DeleteFunc(groups, func(g client.Group) bool { return !slices.Contains(names, g.Name) }), errors.Join(errs...)
 }
@@ -124,8 +128,8 @@ func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, gr
 	addTenants(ctx, cluster, groups)
 	details := []client.GroupDetail{}
 	var errs []error
-	for _, each := range groups {
-		d, err := cluster.DescribeGroup(ctx, each)
+	for _, r := range client.ReadEach(ctx, groups, cluster.DescribeGroup) {
+		d, err := r.Value, r.Err
 		errs = append(errs, err)
 		if err == nil || len(d.Members)+len(d.Partitions) > 0 {
 			details = append(details, d)
@@ -213,12 +217,12 @@ func (g *groupCommand) delete(ctx context.Context, cluster *client.Cluster, grou
 	var names []string
 	var errs []error
 	rows := [][]string{{"GROUP", "TYPE", "TOPIC", "PARTITION", "OFFSET"}}
-	for _, each := range groups {
+	for each, r := range client.ReadEach(ctx, groups, cluster.GroupOffsets) {
 		if each.IsActive() {
 			errs = append(errs, activeGroup(each))
 			continue
 		}
-		offsets, err := cluster.GroupOffsets(ctx, each)
+		offsets, err := r.Value, r.Err
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -239,6 +243,8 @@ func (g *groupCommand) delete(ctx context.Context, cluster *client.Cluster, grou
 	if g.change.dryRun {
 		return errors.Join(append(errs, g.printDryDeletion(names))...)
 	}
-	err := g.forEach("group", names, "deleted", func(name string) error { return cluster.DeleteGroup(ctx, name) })
+	err := g.forEach("group", names, "deleted", client.MaxChanges, func(name string) error {
+		return cluster.DeleteGroup(ctx, name)
+	})
 	return errors.Join(append(errs, err)...)
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,11 +30,14 @@ func (g *groupCommand) noteCauses(ctx context.Context, cluster *client.Cluster, 
 		return ""
 	})
 	statuses := map[string][]tenantadmin.BrokerStatus{}
-	for _, d := range details {
-		if len(d.Members) == 0 {
-			continue
+	active := slices.DeleteFunc(slices.Clone(details), func(d client.GroupDetail) bool { return len(d.Members) == 0 })
+	findTransaction := func(ctx context.Context, d client.GroupDetail) (string, error) {
+		return openTransactionNote(ctx, cluster, d), nil
+	}
+	for d, note := range client.ReadEach(ctx, active, findTransaction) {
+		if note.Value != "" {
+			g.note("%s", note.Value)
 		}
-		g.noteOpenTransaction(ctx, cluster, d)
 		if d.Lag == 0 {
 			continue
 		}
@@ -48,10 +52,11 @@ func (g *groupCommand) noteCauses(ctx context.Context, cluster *client.Cluster, 
 	}
 }
 
-func (g *groupCommand) noteOpenTransaction(ctx context.Context, cluster *client.Cluster, d client.GroupDetail) {
+// openTransactionNote returns "" unless the group waits for a transaction.
+func openTransactionNote(ctx context.Context, cluster *client.Cluster, d client.GroupDetail) string {
 	held := cluster.BehindTransactions(ctx, d)
 	if len(held) == 0 {
-		return
+		return ""
 	}
 	first := held.Sorted()[0]
 	transaction := "an open transaction"
@@ -62,7 +67,7 @@ func (g *groupCommand) noteOpenTransaction(ctx context.Context, cluster *client.
 	if len(held) > 1 {
 		others = ", and for transactions in " + output.Count(len(held)-1, "more partition", "more partitions")
 	}
-	g.note("note: with read_committed, group %s waits for %s at offset %d of %s%s",
+	return fmt.Sprintf("note: with read_committed, group %s waits for %s at offset %d of %s%s",
 		d.Name, transaction, held[first], first, others)
 }
 

@@ -55,8 +55,8 @@ func (g *groupExport) run(ctx context.Context, names []string) error {
 		return err
 	}
 	var entries []offsetfile.Entry
-	for _, each := range groups {
-		own, err := g.entries(ctx, cluster, each, names)
+	for each, r := range client.ReadEach(ctx, groups, cluster.GroupOffsets) {
+		own, err := g.entries(each, r, names)
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (g *groupExport) run(ctx context.Context, names []string) error {
 	return nil
 }
 
-func (g *groupExport) entries(ctx context.Context, cluster *client.Cluster, group client.Group, names []string) ([]offsetfile.Entry, error) {
+func (g *groupExport) entries(group client.Group, read client.Result[client.Offsets], names []string) ([]offsetfile.Entry, error) {
 	column := group.Name
 	switch {
 	case len(names) == 0 && group.IsShare(): // on another cluster, the file would make it a consumer group
@@ -81,7 +81,7 @@ func (g *groupExport) entries(ctx context.Context, cluster *client.Cluster, grou
 	case column == "" || output.Printable(column) != column:
 		return nil, fmt.Errorf("the name of group %q cannot be a field of the file (export it alone, and name the others)", column)
 	}
-	offsets, err := cluster.GroupOffsets(ctx, group)
+	offsets, err := read.Value, read.Err
 	switch {
 	case err != nil:
 		return nil, err

@@ -31,6 +31,8 @@ type resetPlan struct {
 	target    client.Group
 	current   client.Offsets
 	locations []client.Location
+	isNew     bool                    // the group does not exist yet
+	changed   []client.TopicPartition // by the commit
 }
 
 func newGroupReset(a *app) *cobra.Command {
@@ -96,14 +98,19 @@ func (g *groupReset) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	topics := readSavedTopics(ctx, cluster, saved)
+	find := func(ctx context.Context, name string) (*resetPlan, error) { return g.find(ctx, cluster, groups, name) }
 	var plans []*resetPlan
-	for _, name := range names {
-		plan, err := g.find(ctx, cluster, groups, name)
+	for name, r := range client.ReadEach(ctx, names, find) {
+		plan, err := r.Value, r.Err
 		if err != nil {
 			return err
 		}
+		if plan.isNew {
+			g.note("group %s does not exist yet", name)
+		}
 		if g.file != "" {
-			err = g.planRestore(ctx, cluster, plan, saved[name])
+			err = g.planRestore(plan, saved[name], topics)
 		} else {
 			err = g.planMove(ctx, cluster, plan, selected)
 		}
@@ -167,11 +174,10 @@ func (g *groupReset) find(ctx context.Context, cluster *client.Cluster, groups [
 		if _, err := cluster.GroupOffsets(ctx, target); err != nil { // waits for the coordinator
 			return nil, err
 		}
-		g.note("group %s does not exist yet", name)
 		if g.share {
 			target.Type = "share"
 		}
-		return &resetPlan{target: target}, nil
+		return &resetPlan{target: target, isNew: true}, nil
 	case groups[i].IsActive():
 		return nil, activeGroup(groups[i])
 	case g.share && !groups[i].IsShare():
@@ -189,17 +195,20 @@ func (g *groupReset) planMove(ctx context.Context, cluster *client.Cluster, plan
 	if len(selected) == 0 {
 		return exit.Usagef("group %s has no offsets (select partitions with --topic)", plan.target.Name)
 	}
-	for _, topic := range slices.Sorted(maps.Keys(selected)) {
+	locate := func(ctx context.Context, topic string) ([]client.Location, error) {
 		partitions, err := cluster.SelectPartitions(ctx, topic, selected[topic])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, p := range partitions {
 			if _, found := plan.current[p.Key()]; !found && g.to.IsRelative() {
-				return exit.Usagef("--to %s: the group has no offset for %s", &g.to, p)
+				return nil, exit.Usagef("--to %s: the group has no offset for %s", &g.to, p)
 			}
 		}
-		locations, err := cluster.Locate(ctx, g.to, partitions, func(p client.Partition) int64 { return plan.current[p.Key()] })
+		return cluster.Locate(ctx, g.to, partitions, func(p client.Partition) int64 { return plan.current[p.Key()] })
+	}
+	for topic, r := range client.ReadEach(ctx, slices.Sorted(maps.Keys(selected)), locate) {
+		locations, err := r.Value, r.Err
 		if err != nil {
 			return err
 		}
@@ -207,9 +216,9 @@ func (g *groupReset) planMove(ctx context.Context, cluster *client.Cluster, plan
 		if len(g.topics) > 0 {
 			continue
 		}
-		if count, _ := cluster.PartitionCount(ctx, topic); int(count) > len(partitions) { // only the note needs it
+		if count, _ := cluster.PartitionCount(ctx, topic); int(count) > len(locations) { // only the note needs it
 			g.note("not changed: %s of topic %s, in which the group has no offset (select all with --topic %s)",
-				output.Count(int(count)-len(partitions), "partition", "partitions"), topic, topic)
+				output.Count(int(count)-len(locations), "partition", "partitions"), topic, topic)
 		}
 	}
 	g.noteAll(client.OutsideNotes("--to "+g.to.String(), plan.locations))
@@ -266,12 +275,22 @@ func (g *groupReset) apply(ctx context.Context, cluster *client.Cluster, plans [
 	if err != nil {
 		return err
 	}
+	var errs []error
+	if approved {
+		errs = client.ChangeEach(plans, client.MaxChanges, isUnreachable, func(plan *resetPlan) (err error) {
+			plan.changed, err = cluster.SetGroupOffsets(ctx, plan.target, plan.offsets())
+			return err
+		})
+	}
 	var results []resetResult
-	for _, plan := range plans {
+	for i, plan := range plans {
 		// After losing the broker, the remaining groups are only listed.
-		result, planErr := g.commit(ctx, cluster, plan, approved && exit.Code(err) != exit.Unreachable)
-		results = append(results, result)
-		err = errors.Join(planErr, err)
+		results = append(results, g.report(plan, i < len(errs) && errs[i] == nil))
+	}
+	slices.Reverse(errs)
+	err = errors.Join(errs...)
+	if slices.ContainsFunc(errs, isUnreachable) { // outranks the rejection of an overlapping commit
+		err = exit.Wrap(exit.Unreachable, err)
 	}
 	switch {
 	case !g.json():
@@ -282,24 +301,27 @@ func (g *groupReset) apply(ctx context.Context, cluster *client.Cluster, plans [
 	return errors.Join(err, g.printJSON(results[0]))
 }
 
-func (g *groupReset) commit(ctx context.Context, cluster *client.Cluster, plan *resetPlan, approved bool) (result resetResult, err error) {
+func (plan *resetPlan) offsets() client.Offsets {
 	offsets := client.Offsets{}
 	for _, l := range plan.locations {
 		offsets[l.Key()] = l.Offset
 	}
-	var changed []client.TopicPartition
-	if approved {
-		changed, err = cluster.SetGroupOffsets(ctx, plan.target, offsets)
-	}
+	return offsets
+}
+
+// report prints what the commit of a plan has changed, and returns the result for JSON.
+func (g *groupReset) report(plan *resetPlan, applied bool) resetResult {
+	offsets := plan.offsets()
+	changed := plan.changed
 	if len(changed) > 0 {
 		g.out.applied = fmt.Sprintf("reset %s of group %s", output.Count(len(changed), "offset", "offsets"), plan.target.Name)
 		if !g.json() {
 			g.printLine("%s", g.out.applied)
 		}
 	}
-	result = resetResult{Group: plan.target.Name, Applied: approved && err == nil}
+	result := resetResult{Group: plan.target.Name, Applied: applied}
 	for _, p := range offsets.Sorted() {
 		result.Changes = append(result.Changes, offsetChange{p, plan.current.Get(p), offsets[p], slices.Contains(changed, p)})
 	}
-	return result, err
+	return result
 }

@@ -54,11 +54,25 @@ func (g *groupReset) readFile(args []string, selected partitionsByTopic) (map[st
 	return saved, nil
 }
 
+// savedTopics has the partitions of each topic in a file of offsets.
+type savedTopics map[string]client.Result[[]client.Partition]
+
+func readSavedTopics(ctx context.Context, cluster *client.Cluster, saved map[string]client.Offsets) savedTopics {
+	topics := partitionsByTopic{}
+	for _, offsets := range saved {
+		maps.Copy(topics, partitionsOf(offsets))
+	}
+	return maps.Collect(client.ReadEach(ctx, slices.Sorted(maps.Keys(topics)), cluster.Partitions))
+}
+
 // planRestore finds saved offsets in their partitions.
-func (g *groupReset) planRestore(ctx context.Context, cluster *client.Cluster, plan *resetPlan, saved client.Offsets) error {
+func (g *groupReset) planRestore(plan *resetPlan, saved client.Offsets, topics savedTopics) error {
 	byTopic := partitionsOf(saved)
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		partitions, err := cluster.SelectPartitions(ctx, topic, byTopic[topic])
+		if err := topics[topic].Err; err != nil {
+			return err
+		}
+		partitions, err := client.Select(topic, topics[topic].Value, byTopic[topic])
 		if err != nil {
 			return err
 		}

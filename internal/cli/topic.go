@@ -129,11 +129,16 @@ func (t *topicCommand) create(c *cobra.Command, names []string) error {
 		return err
 	}
 	defer cluster.Close()
-	return t.forEach("topic", names, "created", func(name string) error {
+	// If a limit leaves room for only some of the topics, the first ones must get it.
+	limit := 1
+	shape := client.Topic{Partitions: t.partitions, Replicas: t.replicas}
+	if len(names) > client.MaxChanges && cluster.CanCreateAll(c.Context(), names, shape, configs) {
+		limit = client.MaxChanges
+	}
+	return t.forEach("topic", names, "created", limit, func(name string) error {
 		err := cluster.CreateTopic(c.Context(), client.Topic{Name: name, Partitions: t.partitions, Replicas: t.replicas}, configs)
 		if t.mayExist && errors.Is(err, kerr.TopicAlreadyExists) {
-			t.note("topic %s exists, and keeps its partitions and configs", name)
-			return errUnchanged
+			return unchangedError{fmt.Errorf("topic %s exists, and keeps its partitions and configs", name)}
 		}
 		return err
 	})
@@ -159,16 +164,18 @@ func (t *topicCommand) delete(c *cobra.Command, names []string) error {
 			return err
 		}
 	}
-	return t.forEach("topic", names, "deleted", func(name string) error { return cluster.DeleteTopic(c.Context(), name) })
+	return t.forEach("topic", names, "deleted", client.MaxChanges, func(name string) error {
+		return cluster.DeleteTopic(c.Context(), name)
+	})
 }
 
 // checkUse warns about the topics that other tenants import, and returns an error for the protected ones.
 func (t *topicCommand) checkUse(ctx context.Context, cluster *client.Cluster, names []string) (unprotected []string, err error) {
-	for _, name := range names {
-		use, useErr := cluster.TopicUse(ctx, name) // a deletion needs no DescribeConfigs, so other errors do not count
-		if exit.Code(useErr) == exit.Unreachable {
-			return nil, useErr
+	for name, r := range client.ReadEach(ctx, names, cluster.TopicUse) {
+		if isUnreachable(r.Err) { // a deletion needs no DescribeConfigs, so other errors do not count
+			return nil, r.Err
 		}
+		use := r.Value
 		if len(use.Importers) > 0 {
 			t.note("warning: topic %s is imported by tenant %s", name, strings.Join(use.Importers, ", "))
 		}
@@ -185,12 +192,12 @@ func (t *topicCommand) checkUse(ctx context.Context, cluster *client.Cluster, na
 // previewDeletion shows the size of each topic, and returns those that exist.
 func (t *topicCommand) previewDeletion(ctx context.Context, cluster *client.Cluster, names []string, w io.Writer) (found []string, err error) {
 	rows := [][]string{{"TOPIC", "PARTITIONS", "RECORDS (AT MOST)"}}
-	for _, name := range names {
-		partitions, topicErr := cluster.Partitions(ctx, name)
-		if topicErr != nil {
-			err = errors.Join(err, topicErr)
+	for name, r := range client.ReadEach(ctx, names, cluster.Partitions) {
+		if r.Err != nil {
+			err = errors.Join(err, r.Err)
 			continue
 		}
+		partitions := r.Value
 		size := fmt.Sprint(countOffsets(partitions))
 		if slices.ContainsFunc(partitions, func(p client.Partition) bool { return p.Err != nil }) {
 			size = "unknown"
