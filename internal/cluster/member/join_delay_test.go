@@ -73,3 +73,17 @@ func TestStopEndsTheJoinDelay(t *testing.T) {
 		}
 	})
 }
+
+func TestJoinDelayEndsWhileTheLastBrokerHandsOver(t *testing.T) {
+	simulate(t, func(t *testing.T, c *testCluster) {
+		b := c.startDelayed()
+		must(t, c.brokers[1].stop())
+		c.brokers[2].calls.CutOff() // it stays registered until LeaveTimeout
+		go c.brokers[2].stop()
+		time.Sleep(time.Second)
+		if !b.Serving() {
+			t.Error("the broker waits although the only other one is leaving")
+		}
+		time.Sleep(3 * lease)
+	})
+}
