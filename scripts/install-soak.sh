@@ -5,6 +5,7 @@
 #   crane/           crane, for "make publish"
 #   debian-root/     the root file system of a Debian with systemd
 #   docker/          Debian's Docker Engine, unpacked
+#   haproxy/         Debian's HAProxy, unpacked with its libraries
 #   kafka-provider/  OpenTofu's provider Mongey/kafka
 #   kaskade/         the terminal console
 #   network/         ip and nft, unpacked with their libraries
@@ -36,6 +37,7 @@ provide network unpack nftables libnftables1 libnftnl11 libmnl0 libxtables12 lib
 download coredns conda_packages coredns
 provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
+provide haproxy unpack haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 provide registry unpack docker-registry
 download crane conda_packages --file "$root/scripts/tools/crane.txt"
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
