@@ -80,13 +80,10 @@ func withoutFailedSends(t *testing.T, restart func()) {
 	for _, c := range fleet {
 		t.Run(c.Library, func(t *testing.T) {
 			report := c.Verify(t, numbered.Stored(t, servers, c.Topic))
-			// kafka-go asks for new leaders at random intervals of up to 6 s. If one such request goes to the
-			// stopped broker, a batch can run out of attempts, also without a proxy.
-			if report.Exhausted > partitions {
-				t.Errorf("%d sends ran out of attempts, want at most %d", report.Exhausted, partitions)
+			if report.Exhausted > 0 {
+				t.Errorf("%d sends ran out of attempts, want none", report.Exhausted)
 			}
-			t.Logf("%d records sent, %d out of attempts; the longest acknowledgement took %v",
-				report.Sent, report.Exhausted, report.Longest(start))
+			t.Logf("%d records sent; the longest acknowledgement took %v", report.Sent, report.Longest(start))
 		})
 	}
 }
