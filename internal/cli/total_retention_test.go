@@ -87,6 +87,14 @@ func TestFirstTotalWarnsIfOldSegmentsCanReachTheLimit(t *testing.T) {
 	b.wantWithout(set+" --max-storage 37MiB --dry-run", "warning")
 	b.want(set+" --max-storage 32MiB --dry-run", warning, "shop would delete its oldest")
 	b.want(set+" --max-storage 32MiB", warning, "shop will now delete its oldest")
+
+	b.wantWithout("tenant set shop --max-storage 33MiB", "warning")
+	b.want("tenant set shop --max-storage 32MiB --dry-run", warning)
+	b.wantWithout("tenant set shop --unset max-storage", "warning")
+	b.wantWithout("tenant set shop --max-storage 37MiB --dry-run", "warning")
+	b.want("tenant set shop --max-storage 32MiB --dry-run", warning)
+	b.must("tenant set shop --total-retention 19MiB")
+	b.wantWithout("tenant set shop --max-storage 38MiB", "warning") // a little above its total, as any full tenant is
 }
 
 func TestAlterSaysThatAnExemptionFromATotalEnds(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -14,10 +15,12 @@ import (
 	"kaasd/internal/tenantplan"
 )
 
-// describeSizes returns notes on what the topics hold, for each tenant whose total retention is an effect.
+// describeSizes returns notes on what the topics hold, for each tenant whose total retention is an effect,
+// and warnings of a max_storage that old segments can reach.
 func describeSizes(ctx context.Context, c *client.Cluster, changes []Change, effects []tenantplan.Effect) (notes []string) {
 	listTopics := sync.OnceValues(func() ([]client.Topic, error) { return c.TopicsWithSizes(ctx) })
 	for _, change := range changes {
+		notes = append(notes, earlyLimitWarning(ctx, c, change)...)
 		isCut := func(e tenantplan.Effect) bool { return e.Kind == tenantplan.Retention && e.Tenant == change.name() }
 		i := slices.IndexFunc(effects, isCut)
 		if i < 0 {
@@ -46,14 +49,44 @@ func sizeNotes(change Change, all []client.Topic, isComplete bool) []string {
 	format := tenant.Storage.Format
 	notes := []string{fmt.Sprintf("note: the topics of tenant %s hold %s: %s", t.Name, format(sum), output.Some(sizes))}
 
-	// A segment from before the total stays until newer ones hold its partition's share.
-	isFirst := change.Old.EnforcedRetention() == 0 || change.Old.Prefix != t.Prefix
-	needed := sum + t.TotalRetention
-	if limit := t.Max[tenant.Storage]; isFirst && limit > 0 && needed > limit {
-		notes = append(notes, fmt.Sprintf("warning: writes of tenant %s can be rejected: until its old segments have gone, it can need %s "+
-			"(what it holds plus the total), but its max_storage is %s (raise or unset that for now)", t.Name, format(needed), format(limit)))
+	if change.setsFirstTotal() {
+		notes = append(notes, oldSegmentsWarning(t, sum)...)
 	}
 	return notes
+}
+
+func (c Change) setsFirstTotal() bool {
+	return c.Old.EnforcedRetention() == 0 || c.Old.Prefix != c.New.Prefix
+}
+
+// earlyLimitWarning checks a new or lower max_storage of a tenant that has not yet shrunk to its total.
+func earlyLimitWarning(ctx context.Context, c *client.Cluster, change Change) []string {
+	if change.New.EnforcedRetention() == 0 || change.setsFirstTotal() {
+		return nil
+	}
+	limit := func(t *stored.Tenant) int64 { return cmp.Or(t.Max[tenant.Storage], math.MaxInt64) }
+	if limit(change.New) >= limit(change.Old) {
+		return nil
+	}
+	// A segment from after the total is up to an eighth of its partition, so that excess is normal.
+	status := retentionStatus(ctx, c, change.name())
+	if status == nil || status.Used <= status.Limit+status.Limit/8 {
+		return nil
+	}
+	return oldSegmentsWarning(change.New, status.Used+status.Exempt)
+}
+
+// oldSegmentsWarning warns unless max_storage has room for the total beside the held bytes.
+// A segment from before the total stays until newer ones hold its partition's share.
+func oldSegmentsWarning(t *stored.Tenant, held int64) []string {
+	needed := held + t.TotalRetention
+	limit := t.Max[tenant.Storage]
+	if limit == 0 || needed <= limit {
+		return nil
+	}
+	format := tenant.Storage.Format
+	return []string{fmt.Sprintf("warning: writes of tenant %s can be rejected: until its old segments have gone, it can need %s "+
+		"(what it holds plus the total), but its max_storage is %s (raise or unset that for now)", t.Name, format(needed), format(limit))}
 }
 
 // CoveredBytes returns what the topics under a total hold. A tenant's status counts all of them. Without
