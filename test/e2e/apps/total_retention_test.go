@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // Each application is killed, another topic overflows the total, and the application starts again
@@ -21,10 +22,14 @@ func TestApplicationsKeepTheirStateUnderAFullTotal(t *testing.T) {
 	t.Parallel()
 	const noDelay = "--group-initial-rebalance-delay-ms=0"
 	t.Run("broker", func(t *testing.T) {
+		soak.Only(t)
 		testStateUnderTotal(t, harness.RunSingleNode(t, noDelay, "--log-retention-total-bytes=16MiB"))
 	})
 	for name, brokers := range map[string]int{"tenant": 0, "cluster": 3} {
 		t.Run(name, func(t *testing.T) {
+			if brokers > 0 {
+				soak.Only(t)
+			}
 			b := harness.RunWithUsers(t, brokers, []string{harness.Operator}, noDelay)
 			b.StoreNamespace(t, "team", "users=ANONYMOUS", "admins=ANONYMOUS", "total_retention=16MiB")
 			testStateUnderTotal(t, b)
