@@ -95,11 +95,58 @@ func TestRepeatedCopyCountsWhatItsTargetHoldsOnce(t *testing.T) {
 
 		source.must("topic trim shop.t --to 200 --yes")
 		source.addRecords("shop.t", 10)
-		b.wantError(command, exit.Failed, `hold 21\.0 MiB, .*keep them with --config retention.bytes=-1`)
+		b.wantError(command, exit.Failed, `hold 21\.0 MiB.* would end the exemption of shop.t `)
 		b.want("topic describe shop.t", "exempt from")
 		b.wantRecordCount("shop.t", 220)
 		b.must(command + " --to shop.rest") // the trimmed records still take space in the source
 	})
+}
+
+func TestCopyThatOutgrowsItsSourceStaysExemptFromTheTotal(t *testing.T) {
+	t.Parallel()
+	underEachTotal(t, func(b sharedBroker) {
+		source := startShared(b.t, onDisk(b.t))
+		source.must("topic create shop.t --config compression.type=zstd")
+		command := "topic copy shop.t --keep-offsets --config compression.type=uncompressed" +
+			" --from-command-config " + source.login + " --from-bootstrap " + source.address
+		b.must("topic create shop.live")
+		b.addRecords("shop.live", 120)
+		source.addRecords("shop.t", 50)
+		b.must(command)
+		b.want("topic describe shop.t", "counts toward")
+
+		const remedies = "raise the total, .*retention.bytes=-1 in every run.*--allow-expired"
+		b.wantError(command+" --to shop.new", exit.Failed, `now holds 4\.8 MiB, and the other topics 16\.2 MiB`)
+		source.addRecords("shop.t", 60)
+		b.wantError(command, exit.Failed, `now holds 10\.5 MiB, and the other topics 11\.\d MiB`, remedies, "unfinished")
+		b.wantError(command, exit.Failed, "MiB; this run would end the exemption of shop.t ", remedies)
+		b.want("topic describe shop.t", "exempt from")
+		b.must(command + " --config retention.bytes=-1")
+		b.wantRecordCount("shop.live", 120)
+		b.wantRecordCount("shop.t", 110)
+		b.must(command + " --allow-expired")
+		b.want("topic describe shop.t", "counts toward")
+	})
+}
+
+func TestCopyOfAllTopicsUnderAFullTotal(t *testing.T) {
+	s := startCopySite(t)
+	command := "topic copy --all --from-command-config " + s.a.login
+	s.a.createWithMiB("one", 1, "")
+	s.a.createWithMiB("two", 17, "")
+	s.b.must(command)
+	s.must("tenant set b --total-retention 16MiB --delete-data")
+	s.b.must(command) // it adds nothing
+
+	s.b.must("topic alter two --config retention.bytes=-1 --yes")
+	s.b.wantError(command, exit.Failed, "would end the exemption of two ")
+	s.b.must(command + " --config retention.bytes=-1")
+	s.a.must("topic alter two --config retention.bytes=-1 --yes")
+	s.b.must(command)
+	s.b.want("topic describe one", "counts toward")
+	s.a.must("topic alter two --delete-config retention.bytes --yes")
+	s.must("tenant set b --total-retention 19MiB")
+	s.b.must(command)
 }
 
 func TestCopyThatExemptsOneTopicMakesRoomUnderTheTotal(t *testing.T) {
@@ -128,7 +175,10 @@ func TestCopyUnderATotalWithTopicsThatTheLoginCannotRead(t *testing.T) {
 	b.createWithMiB("secret", 1, "")
 	b.must("acl add --user app --operation all --topic t")
 	b.must("acl add --user app --operation describe,describe-configs --topic secret")
-	b.addUser("app").want(command, "warning: topic secret counts toward .* may not learn its size")
+	app := b.addUser("app")
+	app.wantError(command, exit.Failed, "topic secret counts toward .* may not learn its size")
+	app.must(command + " --config retention.bytes=-1")
+	app.must(command + " --allow-expired")
 }
 
 func TestChangelogIsExemptFromATotalByItsName(t *testing.T) {

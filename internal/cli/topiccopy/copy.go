@@ -88,9 +88,11 @@ type Copy struct {
 	namesOffsets bool             // the target stores a batch only at the offset that it names
 	progress     progress
 	readers      chan struct{} // has an element for each step that withReader runs
+
+	totals map[string]totalChange // as Plan has found them, by tenant
 }
 
-// conflict is a failure after which another run cannot continue.
+// conflict is a failure after which the same command cannot continue.
 type conflict struct{ error }
 
 func (c conflict) Unwrap() error { return c.error }
@@ -102,6 +104,10 @@ func (c *Copy) Groups() []string { return slices.Sorted(maps.Keys(c.moves)) }
 // about the groups or records that were left out.
 func (c *Copy) Run(ctx context.Context) (moved []string, err error) {
 	if err := c.copyTopics(ctx); err != nil {
+		return nil, unfinished(ctx, err)
+	}
+	// With their real configs, copies that do not fit would make a total delete records of other topics.
+	if err := c.recheckTotalRetention(ctx); err != nil {
 		return nil, unfinished(ctx, err)
 	}
 	moved, groupErr := c.moveGroups(ctx)

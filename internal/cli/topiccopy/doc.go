@@ -11,7 +11,7 @@
 //  4. What was appended is read back, and compared with a checksum of what was read from the source.
 //  5. If offsets are kept, each partition's start offset rises towards that of its source, but
 //     passes no record, except in a repartition topic (surplus.go).
-//  6. The groups' positions are committed.
+//  6. If the copies fit into any total retention (total_retention.go), the groups' positions are committed.
 //  7. The topics get their real configs. This comes last, because a target with new offsets that
 //     has compacted fails step 1, and an interrupted run could then never move its groups.
 //

@@ -57,6 +57,9 @@ type partition struct {
 	appended int64    // records, in this run
 	producer producer // unless the batches name their offsets
 
+	verifiedBytes int64 // of the target's batches from resumed on
+	overtaken     bool  // by a late batch, so resumed has moved since Plan
+
 	surplus      surplus
 	notedSurplus int64 // the end of the surplus that a note has named
 	hasReplaced  bool  // the target is known to have records that the source's compaction has removed
@@ -79,6 +82,7 @@ func (c *Copy) copyRecords(ctx context.Context, p *partition) error {
 		if !errors.Is(err, errOvertaken) {
 			return err
 		}
+		p.overtaken = true
 		p.target, err = Live{c.Target}.current(ctx, p.target)
 		if err != nil {
 			return err
@@ -121,7 +125,12 @@ func (c *Copy) transfer(ctx context.Context, p *partition) error {
 func (c *Copy) verify(ctx context.Context, p *partition) error {
 	p.target.Stable, p.target.End = p.end, p.end
 	var stored checksum
-	err := readRecords(ctx, Live{c.Target}, &p.target, p.resumed, false, func(r record.Record, _ record.Batch) error {
+	var batchEnd int64
+	err := readRecords(ctx, Live{c.Target}, &p.target, p.resumed, false, func(r record.Record, b record.Batch) error {
+		if r.Offset >= batchEnd {
+			batchEnd = b.NextOffset()
+			p.verifiedBytes += b.Size()
+		}
 		stored.add(r)
 		if stored.records%progressRecords == 0 {
 			c.progress.advance(p.topic.Target, progressRecords)

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/tenant/stored"
@@ -21,6 +21,16 @@ type totalChange struct {
 	total            stored.TopicTotal
 	covered          []*Topic // after the run
 	joining, leaving []string // existing targets that lose their exemption, or get one
+	held             int64    // before the run, by the topics that the total covers after it
+}
+
+// The exemption is for the whole command, because a later run without the flag would end it.
+const totalRemedies = "pass --config retention.bytes=-1 in every run, which exempts each topic of the command, " +
+	"or pass --allow-expired"
+
+func (t totalChange) exceeded(sizes string) error {
+	return fmt.Errorf("%s would delete records of the copy or of other topics: %s (raise the total, or %s)",
+		t.total, sizes, totalRemedies)
 }
 
 // checkTotalRetention fails if the topics under a total would exceed it after the run. The largest of
@@ -29,38 +39,95 @@ func (c *Copy) checkTotalRetention(ctx context.Context) error {
 	if c.AllowExpired {
 		return nil
 	}
-	changes, err := c.totalChanges(ctx)
+	changes, err := c.totalChanges(ctx, func(t *Topic) bool { return t.existing > 0 })
 	if err != nil {
 		return err
 	}
-	for _, tenant := range slices.Sorted(maps.Keys(changes)) {
-		change := changes[tenant]
-		if len(change.covered) == 0 {
-			continue
-		}
-		held, err := c.heldUnder(ctx, change)
+	c.totals = map[string]totalChange{}
+	for _, change := range changes {
+		change.held, err = c.heldUnder(ctx, change)
 		if err != nil {
 			return err
 		}
-		room := change.total.Bytes - held
+		c.totals[change.total.Tenant] = change
+		room := change.total.Bytes - change.held
+		if len(change.joining) == 0 {
+			room = max(room, 0) // a run that adds nothing shortens nothing, even under a full total
+		}
 		added, err := c.remainingBytes(ctx, change.covered, room)
 		if err != nil {
 			return err
 		}
-		if added > room {
-			return fmt.Errorf("%s would delete records of the copy or of other topics: the topics that it will cover hold %s, "+
-				"and the copy adds at least %s (%s --config retention.bytes=-1, which exempts the topic, or pass --allow-expired)",
-				change.total, bytesize.Approx(float64(held)), bytesize.Approx(float64(added)), c.keepWith(change.covered[0]))
+		if added <= room {
+			continue
+		}
+		sizes := "the topics that it will cover hold " + bytesize.Approx(float64(change.held))
+		if added > 0 {
+			sizes += ", and the copy adds at least " + bytesize.Approx(float64(added))
+		}
+		if len(change.joining) > 0 {
+			sizes += "; this run would end the exemption of " + output.Some(change.joining)
+		}
+		return change.exceeded(sizes)
+	}
+	return nil
+}
+
+// recheckTotalRetention repeats the check with the real sizes, while the targets are still exempt.
+// A copy can be larger than its source, and other topics and the total can have changed meanwhile.
+func (c *Copy) recheckTotalRetention(ctx context.Context) error {
+	if c.AllowExpired {
+		return nil
+	}
+	changes, err := c.totalChanges(ctx, func(*Topic) bool { return true })
+	if err != nil {
+		return err
+	}
+	for _, change := range changes {
+		planned, isPlanned := c.totals[change.total.Tenant]
+		added, isComplete := addedBytes(change.covered)
+		isKnown := isPlanned && isComplete
+		if isKnown && added == 0 && len(planned.joining) == 0 {
+			continue
+		}
+		others, err := c.heldUnder(ctx, totalChange{total: change.total})
+		if err != nil {
+			return err
+		}
+		// This upper bound spares a team's login from reading whole targets in the downtime of a move.
+		if isKnown && others+planned.held+added <= change.total.Bytes {
+			continue
+		}
+		copies, err := c.targetBytes(ctx, change.total, change.joining)
+		if err != nil {
+			return err
+		}
+		if others+copies > change.total.Bytes {
+			return conflict{change.exceeded(fmt.Sprintf("the copy now holds %s, and the other topics %s",
+				bytesize.Approx(float64(copies)), bytesize.Approx(float64(others))))}
 		}
 	}
 	return nil
 }
 
-// totalChanges returns the changes of the enforced totals, by tenant.
-func (c *Copy) totalChanges(ctx context.Context) (map[string]totalChange, error) {
+// addedBytes returns the size of what verify has read, and whether that is all that the topics have gained.
+func addedBytes(topics []*Topic) (sum int64, isComplete bool) {
+	for _, t := range topics {
+		for _, p := range t.partitions {
+			if p.overtaken {
+				return 0, false
+			}
+			sum += p.verifiedBytes
+		}
+	}
+	return sum, true
+}
+
+// totalChanges returns the changes of the enforced totals that will cover a target, in the order of their tenants.
+func (c *Copy) totalChanges(ctx context.Context, exists func(*Topic) bool) ([]totalChange, error) {
 	var existing []string
 	for _, t := range c.Topics {
-		if t.existing > 0 {
+		if exists(t) {
 			existing = append(existing, t.Target)
 		}
 	}
@@ -71,7 +138,7 @@ func (c *Copy) totalChanges(ctx context.Context) (map[string]totalChange, error)
 	changes := map[string]totalChange{}
 	for _, t := range c.Topics {
 		before := totals[t.Target]
-		if t.existing == 0 {
+		if !exists(t) {
 			before, err = client.ParseTopicTotal(t.values[stored.TopicTotalConfig]) // from the topic's validation
 			if err != nil {
 				return nil, err
@@ -87,7 +154,7 @@ func (c *Copy) totalChanges(ctx context.Context) (map[string]totalChange, error)
 			change.covered = append(change.covered, t)
 		}
 		switch {
-		case t.existing == 0 || before.Covers() == after.Covers():
+		case !exists(t) || before.Covers() == after.Covers():
 		case after.Covers():
 			change.joining = append(change.joining, t.Target)
 		default:
@@ -95,7 +162,13 @@ func (c *Copy) totalChanges(ctx context.Context) (map[string]totalChange, error)
 		}
 		changes[after.Tenant] = change
 	}
-	return changes, nil
+	var covering []totalChange
+	for _, tenant := range slices.Sorted(maps.Keys(changes)) {
+		if len(changes[tenant].covered) > 0 {
+			covering = append(covering, changes[tenant])
+		}
+	}
+	return covering, nil
 }
 
 // heldUnder returns the present size of the topics that a total covers after the run.
@@ -104,36 +177,40 @@ func (c *Copy) heldUnder(ctx context.Context, change totalChange) (int64, error)
 	if err != nil {
 		return 0, err
 	}
-	listTopics := sync.OnceValues(func() ([]client.Topic, error) { return c.Target.TopicsWithSizes(ctx) })
-	sizeOf := func(name string) (int64, error) {
-		topics, err := listTopics()
-		if err != nil {
-			return 0, err
-		}
+	uncounted, err := c.targetBytes(ctx, change.total, slices.Concat(unsized, change.joining))
+	if err != nil {
+		return 0, err
+	}
+	leaving, err := c.targetBytes(ctx, change.total, change.leaving)
+	return held + uncounted - leaving, err
+}
+
+// targetBytes returns the size of some topics under a total.
+func (c *Copy) targetBytes(ctx context.Context, total stored.TopicTotal, names []string) (sum int64, err error) {
+	if len(names) == 0 {
+		return 0, nil
+	}
+	topics, err := c.Target.TopicsWithSizes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
 		i := slices.IndexFunc(topics, func(t client.Topic) bool { return t.Name == name })
 		if i >= 0 && topics[i].Size != nil {
-			return *topics[i].Size, nil
+			sum += *topics[i].Size
+			continue
 		}
-		return c.readTargetSize(ctx, name)
-	}
-	for _, name := range slices.Concat(unsized, change.joining) {
-		size, err := sizeOf(name)
+		size, err := c.readTargetSize(ctx, name)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			c.Notef("warning: topic %s counts toward %s, but this login may not learn its size, so the copy can make it lose records",
-				name, change.total)
-		} else if err != nil {
-			return 0, err
+			return 0, conflict{fmt.Errorf("topic %s counts toward %s, but this login may not learn its size, so the copy "+
+				"could make it lose records (use a login with Describe on the cluster, or %s)", name, total, totalRemedies)}
 		}
-		held += size
-	}
-	for _, name := range change.leaving {
-		size, err := sizeOf(name)
 		if err != nil {
 			return 0, err
 		}
-		held -= size
+		sum += size
 	}
-	return held, nil
+	return sum, nil
 }
 
 // readTargetSize measures a topic for a login that may not ask for sizes.
