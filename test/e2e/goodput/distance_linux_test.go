@@ -39,20 +39,23 @@ func TestGoodputOfAllLibrariesAtADistance(t *testing.T) {
 	if !sandbox.Enter(t) {
 		return
 	}
+	all := libraries()
 	for _, tt := range []struct {
-		name, limit string
-		start       starter
-		settings    []string
+		name, limit         string
+		start               starter
+		libraries, settings []string
 	}{
-		{"user-model", "quota", runSingleNode, nil},
-		{"kafka-model", "quota", runSingleNode, []string{"--quota-model=kafka"}},
-		{"tenant", "tenant", runSingleNode, nil},
-		{"cluster", "tenant", runClusterWithTLS, nil},
-		{"apache", "quota", runKafka, nil},
+		{"user-model", "quota", runSingleNode, all, nil},
+		{"kafka-model", "quota", runSingleNode, all, []string{"--quota-model=kafka"}},
+		{"tenant", "tenant", runSingleNode, all, nil},
+		// Together, these two saturate two cores.
+		{"cluster-1", "tenant", runClusterWithTLS, all[:(len(all)+1)/2], nil},
+		{"cluster-2", "tenant", runClusterWithTLS, all[(len(all)+1)/2:], nil},
+		{"apache", "quota", runKafka, all, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var fleets []fleet
-			for _, library := range libraries() {
+			for _, library := range tt.libraries {
 				fleets = append(fleets, producers(library, tt.limit))
 			}
 			outcomes := measure(t, tt.start(t, across(link.New(t, anotherContinent)), fleets, tt.settings...), fleets)
