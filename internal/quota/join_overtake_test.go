@@ -74,6 +74,47 @@ func TestManyAbandonedRequestsAtOnceReleaseFew(t *testing.T) {
 	}
 }
 
+// holdThree returns connections that wait for a debt of 4 s, with requests worth 100 s each.
+func holdThree() (e *Enforcer, held []*Mute, start time.Time) {
+	e, start = chargedEnforcer(5000)
+	for len(held) < 3 {
+		if m := e.Client("alice", "").Join(model.Produce, 100_000, start); m != nil {
+			held = append(held, m)
+		}
+	}
+	return e, held, start
+}
+
+func TestOvertakingWaitsForTheDebtOfAnotherLimit(t *testing.T) {
+	e, held, start := holdThree()
+	setPolicy(t, e, "quotas: [{user: other, produce: 1000}]")
+	other := e.Client("other", "")
+	newest := LongerMute(held[2], other.Mute(other.Charge(model.Produce, 51_000, start)), start)
+	newest.AllowOvertaking()
+	held[0].Done()
+	for _, after := range []time.Duration{40 * time.Second, time.Minute} {
+		held[0].PassTurn(start.Add(after))
+		if got, want := newest.Remaining(start.Add(after)) <= 0, after == time.Minute; got != want {
+			t.Errorf("%v into a debt of 50 s: got released %t, want %t", after, got, want)
+		}
+	}
+}
+
+func TestOverdueConnectionIsNotReleasedEarlyIntoADebt(t *testing.T) {
+	for debt, want := range map[int]bool{2000: true, 200_000: false} {
+		e, held, start := holdThree()
+		held[1].AllowOvertaking()
+		now := start.Add(25 * time.Second)
+		held[0].Remaining(now)
+		e.Client("alice", "").Charge(model.Produce, debt, now)
+		held[0].PassTurn(now)
+		held[1].Remaining(now)
+		if got := held[2].Remaining(now) <= 0; got != want {
+			t.Errorf("debt of %d bytes: got a second release %t, want %t", debt, got, want)
+		}
+	}
+}
+
 // startImpatient runs producers that connect for each request, and leave after a timeout. Nobody sees that
 // until the request is released and has taken a time to arrive.
 func (s *simulation) startImpatient(producers, size int, timeout, arrival time.Duration) *workload {
