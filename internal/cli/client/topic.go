@@ -112,7 +112,11 @@ func (c *Cluster) ValidateTopic(ctx context.Context, t Topic, configs Configs) (
 }
 
 // CanCreateAll reports whether each name either exists, or can be created like t beside all the others.
+// It asks only kaasd, because Kafka would charge that to the mutation quota which the creation needs.
 func (c *Cluster) CanCreateAll(ctx context.Context, names []string, t Topic, configs Configs) bool {
+	if c.Identify(ctx).QuotaModel == "" {
+		return false
+	}
 	results, err := c.admin().ValidateCreateTopics(ctx, t.Partitions, t.Replicas, configs, names...)
 	for _, r := range results {
 		if r.Err != nil && !errors.Is(r.Err, kerr.TopicAlreadyExists) {

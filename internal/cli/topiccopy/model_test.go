@@ -147,7 +147,7 @@ func (m *model) runOnce(kill int64) (killed bool, err error) {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
 	dial := func(c *client.Cluster, hook onResponse) *client.Cluster {
-		return must(client.Dial(m.t.Context(), c.Address, kgo.MetadataMinAge(10*time.Millisecond), kgo.WithHooks(hook)))
+		return must(client.Dial(m.t.Context(), c.Address, kgo.WithHooks(hook)))
 	}
 
 	var changeAt []int
