@@ -128,7 +128,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 }
 
 // rollBackUntilNewFormat replaces the current broker with a release and upgrades again. It then
-// stores a tenant in the newest format. A release that cannot read it must refuse the directory and leave it as it is.
+// uses each newer format. A release that cannot read one must refuse the directory and leave it as it is.
 func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old, current string) {
 	t := s.t
 	resumeWith := func(binary string) {
@@ -178,6 +178,18 @@ func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old
 		tenants = s.run(current, "tenant export")
 		s.stop()
 	}
+	if release.Since("0.9.0") {
+		resumeWith(current)
+		harness.SetGroupConfigs(t, s.connect(), "workers", "errors.deadletterqueue.topic.name=", "errors.deadletterqueue.copy.record.enable=true")
+		s.stop()
+		resumeWith(old)
+		s.checkTenants(old, tenants)
+		s.stop()
+		resumeWith(current)
+		s.useDeadLetters()
+		refusal = `meta.properties: unsupported version "6"`
+		s.stop()
+	}
 	expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
 		p, err := harness.StartBroker(s.command(old, "start"))
 		if err == nil {
@@ -187,6 +199,15 @@ func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old
 	})
 	resumeWith(current)
 	s.checkTenants(current, tenants)
+}
+
+// useDeadLetters raises the format with a group or with a topic, depending on the deployment.
+func (s *site) useDeadLetters() {
+	if s.kill {
+		harness.SetGroupConfigs(s.t, s.connect(), "workers", "errors.deadletterqueue.topic.name=dlq")
+		return
+	}
+	s.run(harness.Binary(s.t), createTarget)
 }
 
 // run runs a command against the broker.

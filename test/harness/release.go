@@ -13,12 +13,12 @@ import (
 // Releases maps each released version to its commit.
 var Releases = map[string]string{
 	"0.1.0": "1160b06", "0.2.0": "9f6ab4d", "0.3.0": "6c16476", "0.4.0": "102aa602", "0.5.0": "7efe0423",
-	"0.6.0": "9c024813", "0.7.0": "aa1a9581", "0.8.0": "d6637aaa",
+	"0.6.0": "9c024813", "0.7.0": "aa1a9581", "0.8.0": "d6637aaa", "0.9.0": "c674e37b",
 }
 
 // NewestRelease is the only release that tests run outside the soak, because each takes a
 // minute or more to build.
-const NewestRelease = "0.8.0"
+const NewestRelease = "0.9.0"
 
 // OlderInSoak returns the commit of a version in the soak, and otherwise that of NewestRelease.
 func OlderInSoak(version string) string {

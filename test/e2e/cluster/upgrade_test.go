@@ -25,11 +25,15 @@ import (
 
 // newFormat is the first format that a release cannot read. It is empty if the release reads all.
 type newFormat struct {
-	flags   []string          // each makes "tenant create" use it
+	command string // uses it with each of flags; the default creates a tenant
+	flags   []string
+	group   string            // if set, configs are of this group instead
 	configs map[string]string // of a tenant that uses it
-	lack    string            // why the current broker rejects that tenant beside the release
+	lack    string            // why the current broker rejects those configs beside the release
 	advice  string            // of a command whose request reaches the release instead
 	refusal string            // why the release refuses a cluster that has it
+
+	show, shown string // a command, and a part of its output after the format's first use
 }
 
 var (
@@ -54,15 +58,26 @@ var (
 		advice:  teamKeys.advice,
 		refusal: "version 5, but this release reads version 4 (upgrade kaasd)",
 	}
+	deadLetters = newFormat{
+		command: "topic create dlq",
+		flags:   []string{"--config=errors.deadletterqueue.group.enable=true"},
+		group:   "workers",
+		configs: map[string]string{"errors.deadletterqueue.topic.name": "dlq"},
+		lack:    "cannot read dead-letter topics",
+		advice:  "dead-letter topics are not supported",
+		refusal: "version 6, but this release reads version 5 (upgrade kaasd)",
+		show:    "topic describe dlq",
+		shown:   "errors.deadletterqueue.group.enable",
+	}
 )
 
 // TestUpgradeAndRollBack runs an earlier release beside this one, and goes back to it until
-// a tenant raises the format.
+// a new feature raises the format.
 func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
 	formats := map[string]newFormat{
 		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {},
-		"0.8.0": totalRetention,
+		"0.8.0": totalRetention, "0.9.0": deadLetters,
 	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
@@ -122,6 +137,10 @@ type upgrade struct {
 }
 
 func prepareUpgrade(t *testing.T, version string, format newFormat) *upgrade {
+	if format.command == "" {
+		format.command = "tenant create shop --admins="
+		format.show, format.shown = "tenant export", "name: shop"
+	}
 	binary := harness.Release(t, harness.Releases[version])
 	s := prepareScenario(t, harness.RunEtcd(t, 1), 4*time.Second)
 	u := &upgrade{scenario: s, released: binary, current: s.Binary, format: format}
@@ -160,7 +179,7 @@ func (u *upgrade) run(reported string) {
 	if readsAll {
 		harness.Run(u.t, u.createTenant("--self-service --protected=orders"))
 	} else {
-		u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which " + u.format.lack)
+		u.wantFormatRejected("broker 3 runs kaasd " + reported + ", which " + u.format.lack)
 	}
 	if u.hasTenants {
 		harness.UseCommands(u.t, u.current, u.Node(1).Address, "new")
@@ -187,13 +206,13 @@ func (u *upgrade) run(reported string) {
 		return
 	}
 
-	harness.Run(u.t, u.createTenant(u.format.flags[0]))
+	harness.Run(u.t, u.useFormat(0))
 	u.stopAll()
 	u.wantReleaseRefused()
 	u.must(u.Start())
 	u.awaitHealthy()
-	if got := harness.Run(u.t, u.command("tenant export")); !strings.Contains(got, "name: shop") {
-		u.t.Errorf("got the tenants %q, want shop", got)
+	if got := harness.Run(u.t, u.command(u.format.show)); !strings.Contains(got, u.format.shown) {
+		u.t.Errorf("%s: got %q, want %q", u.format.show, got, u.format.shown)
 	}
 	u.verify()
 
@@ -251,14 +270,23 @@ func (u *upgrade) createTenant(flag string) *exec.Cmd {
 	return u.command("tenant create shop --admins= " + flag)
 }
 
-// wantTenantRejected tries to store a tenant while broker 1 is upgraded and another is not. A
+func (u *upgrade) useFormat(variant int) *exec.Cmd {
+	return u.command(u.format.command + " " + u.format.flags[variant%len(u.format.flags)])
+}
+
+// wantFormatRejected tries to use the new format while broker 1 is upgraded and another is not. A
 // later rollback fails if that has raised the version.
-func (u *upgrade) wantTenantRejected(cause string) {
+func (u *upgrade) wantFormatRejected(cause string) {
 	client := u.connect()
 	defer client.Close()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	prefix := "kaasd.tenant.shop."
+	if u.format.group != "" {
+		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, u.format.group
+		prefix = ""
+	}
 	for key, value := range u.format.configs {
-		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: "kaasd.tenant.shop." + key, Value: &value}
+		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: prefix + key, Value: &value}
 		resource.Configs = append(resource.Configs, config)
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
@@ -269,7 +297,7 @@ func (u *upgrade) wantTenantRejected(cause string) {
 		u.t.Fatalf("got %+v, want INVALID_CONFIG and %q", r, cause)
 	}
 	for i := range 18 { // each of the command's requests goes to a random broker
-		u.wantExit(u.createTenant(u.format.flags[i%len(u.format.flags)]), 5, cause, u.format.advice)
+		u.wantExit(u.useFormat(i), 5, cause, u.format.advice)
 	}
 }
 
