@@ -111,7 +111,12 @@ func startJobQueue(t *testing.T, brokers int) *jobQueue {
 	harness.SetGroupConfigs(t, q.client, "g", "share.auto.offset.reset=earliest",
 		"errors.deadletterqueue.topic.name=dlq", "errors.deadletterqueue.copy.record.enable=true")
 	for range 3 {
-		go q.work(q.connect(kgo.ShareGroup("g"), kgo.ConsumeTopics("input")))
+		// An acknowledgement waits for the open fetch from its broker, and the workers wait for each one.
+		client, err := kgo.NewClient(kgo.SeedBrokers(q.Address), kgo.ShareGroup("g"), kgo.ConsumeTopics("input"),
+			kgo.FetchMaxWait(20*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
+		q.must(err)
+		t.Cleanup(client.Close)
+		go q.work(client)
 	}
 	return q
 }
