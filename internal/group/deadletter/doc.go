@@ -23,7 +23,8 @@
 //     before its last delivery. A crash or a lost response can thus repeat a letter, but not lose one.
 //   - A letter is appended only to a topic of its group's tenant, and has a copy only of that tenant's
 //     record. Step 5 checks that after every wait.
-//   - No letter is dropped for its route before the coordinator has caught up with the metadata.
+//   - No waiting letter is dropped for its route before the coordinator has caught up with the metadata.
+//     Whether a record waits at all depends on the configs that the coordinator knows when it fails.
 //
 // # Lock order
 //

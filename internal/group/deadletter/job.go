@@ -1,11 +1,9 @@
 package deadletter
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"kaasd/internal/group/share"
@@ -16,7 +14,7 @@ import (
 	"kaasd/internal/tenant"
 )
 
-// jobTimeout ends a job's waits for the store and for its copies, during which others wait behind it.
+// jobTimeout ends a job's wait for the store, and that for its copies. Other jobs wait behind it meanwhile.
 const jobTimeout = 20 * time.Second
 
 // job is a request on its way through a producer.
@@ -58,18 +56,28 @@ func (p *producer) serve(j *job) error {
 		takeSlot(p.w.builds, p.turn())
 		defer p.w.builds.Release()
 	}
-	letters, err := p.prepare(ctx, j, target)
-	if err := cmp.Or(err, ctx.Err()); err != nil {
-		return kafka.Errorf(kafka.LeaderNotAvailable, "read the failed records: %w", err)
+	letters, err := p.prepare(j, target)
+	if err != nil {
+		return kafka.Errorf(kafka.LeaderNotAvailable, "read the failed records: %w (%s=false writes the letters without them)",
+			err, metadata.DeadLetterCopyConfig)
+	}
+	if err := j.ctx.Err(); err != nil {
+		return err // nobody would finish the records
 	}
 	// The target or the source may have gone to another tenant during the waits.
 	if target, err = j.Route.check(o.Metadata.Image()); err != nil {
 		return err
 	}
-	return j.append(letters, partition.AppendOptions{
+	err = j.append(letters, partition.AppendOptions{
 		Topic: &target.Settings, Now: time.Now(), NoFastCommit: true, DecompressionBytes: o.DecompressionBytes,
 		Writer: p.turn(), Waiter: waiter(p.turn()), Client: p.owner,
 	})
+	if isFull(err) {
+		j.response.Refused = len(letters) - len(j.response.Outcomes)
+		j.explain(err.Error())
+		p.batchBytes = minBatchBytes
+	}
+	return err
 }
 
 // claim gives an auto-created target to the group's owner, as its first Produce request would. The
@@ -83,7 +91,7 @@ func (p *producer) claim(ctx context.Context, target *metadata.Topic) error {
 }
 
 // prepare returns the first letters of a job, at least one.
-func (p *producer) prepare(ctx context.Context, j *job, target *metadata.Topic) ([]letter, error) {
+func (p *producer) prepare(j *job, target *metadata.Topic) ([]letter, error) {
 	letters := make([]letter, min(len(j.Failures), 1+p.batchBytes/j.Route.letterBytes()))
 	for i := range letters {
 		letters[i].Failure = j.Failures[i]
@@ -95,6 +103,8 @@ func (p *producer) prepare(ctx context.Context, j *job, target *metadata.Topic) 
 	for _, l := range letters {
 		r.Offsets = append(r.Offsets, l.Offset)
 	}
+	ctx, cancel := context.WithTimeout(j.ctx, jobTimeout)
+	defer cancel()
 	read, err := p.w.readFromLeader(ctx, r)
 	for i, original := range read.Records {
 		letters[i].original = original
@@ -102,8 +112,8 @@ func (p *producer) prepare(ctx context.Context, j *job, target *metadata.Topic) 
 	return letters[:len(read.Records)], err
 }
 
-// append appends letters as one batch, and adds their outcomes to the response. If the target can never
-// accept that batch, it tries each half, and at last a letter without its copy.
+// append appends letters as one batch, and adds their outcomes to the response. If the target rejects
+// that batch, it tries each half. A single letter that the target can never accept is tried without its copy.
 func (j *job) append(letters []letter, o partition.AppendOptions) error {
 	batch := j.Route.encode(letters, o.Now)
 	at, invalid, err := j.log.Append(batch, o)
@@ -111,13 +121,14 @@ func (j *job) append(letters []letter, o partition.AppendOptions) error {
 	case err == nil:
 		j.end = at.NextOffset
 		j.bytes += len(batch)
-		j.response.Outcomes = append(j.response.Outcomes, slices.Repeat([]share.Outcome{share.Written}, len(letters))...)
+		for _, l := range letters {
+			j.response.Outcomes = append(j.response.Outcomes, share.Written)
+			if j.Route.Copy && len(l.original) == 0 {
+				j.response.NotCopied = append(j.response.NotCopied, l.Offset)
+			}
+		}
 		return nil
-	case isFull(err):
-		j.response.Refused = len(letters)
-		j.explain(err.Error())
-		return err
-	case !isPermanent(err):
+	case !isPermanent(err) && !isFull(err):
 		return err
 	case len(letters) > 1:
 		half := len(letters) / 2
@@ -125,6 +136,8 @@ func (j *job) append(letters []letter, o partition.AppendOptions) error {
 			return err
 		}
 		return j.append(letters[half:], o)
+	case isFull(err):
+		return err
 	case len(letters[0].original) > 0:
 		return j.append([]letter{{Failure: letters[0].Failure}}, o)
 	case len(invalid) > 0:

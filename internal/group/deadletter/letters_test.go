@@ -53,6 +53,7 @@ func TestEachLetterHasItsOwnRecordOnce(t *testing.T) {
 		n.reject()
 		n.wantLetters(want...)
 		n.want(state{written: 3000})
+		n.wantLogs("max.message.bytes)map[group:shop.g offset:7 ")
 	})
 }
 

@@ -47,15 +47,15 @@ type Queue struct {
 	ready   []*source
 	workers int
 	// full is set from a drop for lack of space until a letter is written. Letters get one attempt meanwhile.
-	full                    bool
-	loggedDrop, loggedRetry time.Time
+	full                                bool
+	loggedDrop, loggedRetry, loggedCopy time.Time
 }
 
 // source is a partition that may have waiting letters.
 type source struct {
 	share.Key
 	delay                      time.Duration // before the next attempt
-	failingSince, refusedSince time.Time     // zero unless that has lasted since the last progress
+	failingSince, refusedSince time.Time     // the first such result since the last progress, or zero
 }
 
 // attempt is what a worker takes out of the group's lock.
@@ -157,8 +157,12 @@ func (q *Queue) finish(now time.Time, s *source, a attempt, r WriteResponse, err
 		return
 	}
 	s.delay = 0
-	s.failingSince = time.Time{}
+	if len(r.NotCopied) > 0 {
+		q.warn(now, &q.loggedCopy, "wrote a dead letter without a copy; its record is gone, damaged, or too large (see max.message.bytes)",
+			zap.String("topic", q.group.TopicName(s.Topic)), zap.Int32("partition", s.Partition), zap.Int64("offset", r.NotCopied[0]))
+	}
 	if len(r.Outcomes) > 0 {
+		s.failingSince = time.Time{}
 		s.refusedSince = time.Time{}
 	}
 	if slices.Contains(r.Outcomes, share.Written) {

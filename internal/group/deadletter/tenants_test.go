@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/group/share"
+	"kaasd/internal/tenant"
 )
 
 func TestHeadersHaveTheNamesThatTheTeamSees(t *testing.T) {
@@ -125,6 +126,20 @@ func TestFullTeamStillDrainsItsQueue(t *testing.T) {
 			n.want(state{written: 1002, dropped: 2})
 		})
 	}
+}
+
+func TestLettersFillAStorageLimitBeforeAnyIsDropped(t *testing.T) {
+	run(t, func(n *node) {
+		n.setTenant("shop", "max_storage=1MiB")
+		n.reject(kilobytes(3000)...)
+		free := 1<<20 - n.Tenants.Total(tenant.Storage)
+		if free < 0 || free > 1300 {
+			n.t.Errorf("got %d free bytes, want less than a letter", free)
+		}
+		written := n.log("shop.dlq").Offsets().End
+		sleep(62 * time.Second)
+		n.want(state{written: written, dropped: 3000 - written})
+	})
 }
 
 func TestAutoCreatedTargetCountsForTheOwner(t *testing.T) {

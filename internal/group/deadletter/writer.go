@@ -103,6 +103,8 @@ type WriteResponse struct {
 	Outcomes []share.Outcome
 	Refused  int    // how many of the next letters a storage limit or a full disk has refused
 	Reason   string // for the first letter that was dropped or refused
+
+	NotCopied []int64 // the offsets whose letters lack the copy that their route asks for
 }
 
 // send makes one attempt for a coordinator. After an error, letters may have been written.
