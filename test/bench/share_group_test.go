@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -47,6 +46,7 @@ type shareRun struct {
 	producer *kgo.Client
 	members  []*kgo.Client
 	records  int
+	rejects  bool      // one record in a hundred
 	cpu      []float64 // ns per record in each round
 }
 
@@ -61,12 +61,7 @@ func newShareRun(b *testing.B, broker *harness.Process, address string, records 
 		kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 	_, err := kadm.NewClient(r.producer).CreateTopic(b.Context(), shareMembers, 1, nil, "jobs")
 	check(b, err)
-	config := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}}}}
-	resp, err := config.RequestWith(b.Context(), r.producer)
-	check(b, err)
-	check(b, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+	harness.SetGroupConfigs(b, r.producer, "workers", "share.auto.offset.reset=earliest")
 	for range shareMembers {
 		r.members = append(r.members, connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(500), kgo.FetchMaxWait(500*time.Millisecond)))
 	}
@@ -120,7 +115,11 @@ func (r *shareRun) consume() {
 	for _, m := range r.members {
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				if received.Add(int64(m.PollFetches(ctx).NumRecords())) >= int64(r.records) {
+				fetches := m.PollFetches(ctx)
+				if r.rejects {
+					fetches.EachRecord(rejectOneInAHundred)
+				}
+				if received.Add(int64(fetches.NumRecords())) >= int64(r.records) {
 					done()
 				}
 			}
