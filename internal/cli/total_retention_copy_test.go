@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -176,9 +177,16 @@ func TestCopyUnderATotalWithTopicsThatTheLoginCannotRead(t *testing.T) {
 	b.must("acl add --user app --operation all --topic t")
 	b.must("acl add --user app --operation describe,describe-configs --topic secret")
 	app := b.addUser("app")
-	app.wantError(command, exit.Failed, "topic secret counts toward .* may not learn its size")
-	app.must(command + " --config retention.bytes=-1")
-	app.must(command + " --allow-expired")
+	const warning = "warning: this login may not learn the size of secret,"
+	for _, flag := range []string{" --config retention.bytes=-1", " --allow-expired"} {
+		if got := app.must(command + flag); strings.Contains(got, warning) {
+			t.Errorf("with%s: got %s, want no warning", flag, got)
+		}
+	}
+	app.want(command, warning)
+	if got := app.must(strings.Replace(command, " --dry-run", "", 1)); strings.Count(got, warning) != 1 {
+		t.Errorf("got %s, want one warning", got)
+	}
 }
 
 func TestChangelogIsExemptFromATotalByItsName(t *testing.T) {

@@ -89,7 +89,8 @@ type Copy struct {
 	progress     progress
 	readers      chan struct{} // has an element for each step that withReader runs
 
-	totals map[string]totalChange // as Plan has found them, by tenant
+	totals          map[string]totalChange // as Plan has found them, by tenant
+	notedUnreadable bool                   // a warning has named the topics whose sizes the totals lack
 }
 
 // conflict is a failure after which the same command cannot continue.

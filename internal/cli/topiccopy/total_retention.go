@@ -185,7 +185,8 @@ func (c *Copy) heldUnder(ctx context.Context, change totalChange) (int64, error)
 	return held + uncounted - leaving, err
 }
 
-// targetBytes returns the size of some topics under a total.
+// targetBytes returns the size of some topics under a total. It leaves out those that the login may
+// not read, because a copy that fits must not fail.
 func (c *Copy) targetBytes(ctx context.Context, total stored.TopicTotal, names []string) (sum int64, err error) {
 	if len(names) == 0 {
 		return 0, nil
@@ -194,6 +195,7 @@ func (c *Copy) targetBytes(ctx context.Context, total stored.TopicTotal, names [
 	if err != nil {
 		return 0, err
 	}
+	var unreadable []string
 	for _, name := range names {
 		i := slices.IndexFunc(topics, func(t client.Topic) bool { return t.Name == name })
 		if i >= 0 && topics[i].Size != nil {
@@ -202,13 +204,18 @@ func (c *Copy) targetBytes(ctx context.Context, total stored.TopicTotal, names [
 		}
 		size, err := c.readTargetSize(ctx, name)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return 0, conflict{fmt.Errorf("topic %s counts toward %s, but this login may not learn its size, so the copy "+
-				"could make it lose records (use a login with Describe on the cluster, or %s)", name, total, totalRemedies)}
+			unreadable = append(unreadable, name)
+			continue
 		}
 		if err != nil {
 			return 0, err
 		}
 		sum += size
+	}
+	if len(unreadable) > 0 && !c.notedUnreadable {
+		c.notedUnreadable = true
+		c.Notef("warning: this login may not learn the size of %s, so the copy could make %s delete records "+
+			"(use a login with Describe on the cluster, or pass --config retention.bytes=-1)", output.Some(unreadable), total)
 	}
 	return sum, nil
 }
