@@ -41,6 +41,7 @@ func TestReleasedTotalRetentionInterfaces(t *testing.T) {
 			exceedTenantLimits(t, shared.nodes[0])
 			for _, n := range []*node{shared.nodes[0], alone.nodes[0]} {
 				in.AddRoute(n.http, "GET", "/v1/tenants")
+				in.AddRoute(n.http, "GET", "/v1/topics")
 				in.AddMetrics(in.AddRoute(n.http, "GET", "/metrics"))
 			}
 			shared.runAll("tenant list\ntenant describe shop\ntopic describe shop.ledger\ntopic describe web.events")
