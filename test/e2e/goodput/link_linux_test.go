@@ -103,13 +103,15 @@ func abandonRequests(t *testing.T, b *harness.Broker, inFlight int, dial func() 
 	if took > 12*time.Second {
 		t.Errorf("the next producer waited %v, want only the debt", took)
 	}
+	// That producer was the newest, so it has passed most of those that left.
+	const series = `kaasd_tenant_abandoned_requests_total{pool="",user="ANONYMOUS",waited_for="quota"}`
+	want := float64(leaving * inFlight)
+	if err := b.WaitUntil(func() bool { return b.Metrics(t)[series] == want }); err != nil {
+		t.Errorf("got %g abandoned requests, want %g: %v", b.Metrics(t)[series], want, err)
+	}
 	stored := &outcome{distinct: map[string]bool{}}
 	stored.addStored(t, target{plain: b.Address}, "t")
 	if got, want := len(stored.distinct)+stored.copies, served+3; got != want {
 		t.Errorf("%d records are stored, want the %d that were acknowledged", got, want)
-	}
-	const series = `kaasd_tenant_abandoned_requests_total{pool="",user="ANONYMOUS",waited_for="quota"}`
-	if got := b.Metrics(t)[series]; got != float64(leaving*inFlight) {
-		t.Errorf("got %g abandoned requests, want %d", got, leaving*inFlight)
 	}
 }
