@@ -50,6 +50,7 @@ func TestRollingRestartBehindHealthChecks(t *testing.T) {
 			wantWaiting(t, n)
 			harness.Must(t, <-started)
 			harness.Must(t, n.WaitForOutput("waiting for cluster.join.delay"))
+			time.Sleep(10 * time.Second) // as the guide advises for kafka-go
 		}
 	})
 }
