@@ -48,8 +48,8 @@ topics() {
 }
 
 configs() {
-  works "configs of a topic" 'Completed updating config for topic' configs $b --alter --entity-type topics --entity-name "$t" --add-config retention.ms=100000,segment.bytes=1048576
-  works "configs of a topic, described" 'retention.ms=100000 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:retention.ms=100000\}' \
+  works "configs of a topic" 'Completed updating config for topic' configs $b --alter --entity-type topics --entity-name "$t" --add-config retention.ms=86400000,segment.bytes=1048576
+  works "configs of a topic, described" 'retention.ms=86400000 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:retention.ms=86400000\}' \
     configs $b --describe --entity-type topics --entity-name "$t"
   works "configs of a topic, all" 'max.message.bytes=1048588 .*DEFAULT_CONFIG:message.max.bytes' configs $b --describe --all --entity-type topics --entity-name "$t"
   works "configs of the broker" 'Completed updating config for broker 1' configs $b --alter --entity-type brokers --entity-name 1 --add-config log.retention.ms=200000
