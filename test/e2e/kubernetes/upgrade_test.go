@@ -3,7 +3,9 @@
 package kubernetes
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
 
 	"kaasd/test/harness"
 )
@@ -60,12 +63,28 @@ func (c *cluster) testExistingReleases(t *testing.T) {
 			must(t, err)
 			return string(out)
 		}
-		want := render(released)
+		want := parseResources(t, render(released))
 		for _, current := range []string{chart, reused} {
-			if diff := cmp.Diff(want, checksum.ReplaceAllString(render(current), "")); diff != "" {
+			got := parseResources(t, checksum.ReplaceAllString(render(current), ""))
+			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s, from %s (-0.7.0 +now):\n%s", name, current, diff)
 			}
 		}
+	}
+}
+
+// parseResources returns what the API server gets from a manifest, which excludes its comments.
+func parseResources(t *testing.T, manifest string) (resources []any) {
+	t.Helper()
+	decoder := yaml.NewDecoder(strings.NewReader(manifest))
+	for {
+		var resource any
+		err := decoder.Decode(&resource)
+		if errors.Is(err, io.EOF) && len(resources) > 0 {
+			return resources
+		}
+		must(t, err)
+		resources = append(resources, resource)
 	}
 }
 
