@@ -30,6 +30,8 @@ func startEngine(t *testing.T) *engine {
 	dir, err := os.MkdirTemp("", "engine")
 	harness.Must(t, err)
 	unpacked := harness.Cache("docker")
+	// dockerd starts no container if the setting that turns its IPv6 off is read-only. A missing one is accepted.
+	run(t, "mount", "--no-mtab", "-t", "tmpfs", "-o", "ro", "tmpfs", "/proc/sys/net")
 	// dockerd would load the kernel modules that it misses.
 	write(t, dir+"/bin/modprobe", "#!/bin/sh\nexit 1\n")
 	t.Setenv("PATH", dir+"/bin:"+unpacked+"/usr/bin:"+unpacked+"/usr/sbin:"+os.Getenv("PATH"))
