@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -61,6 +62,8 @@ func (o oldTeam) awaitDeletedMiB(n int64) {
 func (o oldTeam) limitAfterOldSegments() {
 	harness.Must(o.t, o.writeMiB(40))
 	o.awaitDeletedMiB(40)
+	// The brokers of a cluster exchange sizes once a second, and count the old segments until then.
+	time.Sleep(4 * time.Second)
 	kaasd(o.t, o.address, "tenant set shop --max-storage 64MiB")
 	for written := int64(8); written <= 64; written += 8 {
 		harness.Must(o.t, o.writeMiB(8))
