@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -58,12 +57,29 @@ func (o oldTeam) awaitDeletedMiB(n int64) {
 	})
 }
 
-// limitAfterOldSegments follows the order in docs/tenants.md.
-func (o oldTeam) limitAfterOldSegments() {
+// awaitFreshReports waits until no broker counts what the others have already deleted. That takes
+// three rounds of reports: one that is under way, a new one, and one that shows it was applied.
+func (o oldTeam) awaitFreshReports(nodes []*harness.Node) {
+	const reports = `kaasd_cluster_peer_requests_total{method="tenant/report",result="ok"}`
+	want := map[int32]float64{}
+	for _, n := range nodes {
+		want[n.ID] = harness.Metrics(o.t, n.HTTP)[reports] + float64(3*(len(nodes)-1))
+	}
+	for _, n := range nodes {
+		harness.Eventually(o.t, func() error {
+			if got := harness.Metrics(o.t, n.HTTP)[reports]; got < want[n.ID] {
+				return fmt.Errorf("broker %d has %v reports, want at least %v", n.ID, got, want[n.ID])
+			}
+			return nil
+		})
+	}
+}
+
+// limitAfterOldSegments follows the order in docs/tenants.md. Only a cluster passes its nodes.
+func (o oldTeam) limitAfterOldSegments(nodes ...*harness.Node) {
 	harness.Must(o.t, o.writeMiB(40))
 	o.awaitDeletedMiB(40)
-	// The brokers of a cluster exchange sizes once a second, and count the old segments until then.
-	time.Sleep(4 * time.Second)
+	o.awaitFreshReports(nodes)
 	kaasd(o.t, o.address, "tenant set shop --max-storage 64MiB")
 	for written := int64(8); written <= 64; written += 8 {
 		harness.Must(o.t, o.writeMiB(8))
@@ -74,7 +90,10 @@ func (o oldTeam) limitAfterOldSegments() {
 func TestFirstTotalBeforeTheLimitRejectsNothing(t *testing.T) {
 	t.Parallel()
 	t.Run("single node", func(t *testing.T) { newOldTeam(t, harness.RunSingleNode(t).Address).limitAfterOldSegments() })
-	t.Run("cluster", func(t *testing.T) { newOldTeam(t, harness.RunCluster(t, 3).Node(1).Address).limitAfterOldSegments() })
+	t.Run("cluster", func(t *testing.T) {
+		c := harness.RunCluster(t, 3)
+		newOldTeam(t, c.Node(1).Address).limitAfterOldSegments(c.Nodes...)
+	})
 }
 
 func TestHigherLimitEndsTheRejectionsUnderAFirstTotal(t *testing.T) {
