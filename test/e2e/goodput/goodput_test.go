@@ -59,12 +59,22 @@ func TestGoodputOfAllLibraries(t *testing.T) {
 					fleets = append(fleets, fleet{library: library, direction: direction, limit: tt.limit})
 				}
 			}
+			if tt.name == "cluster-fetch" {
+				slowJoinersFirst(fleets)
+			}
 			outcomes := measure(t, tt.start(t, nearby, fleets), fleets)
 			if tt.name != "kafka" { // its figures are for the benchmarks
 				check(t, fleets, outcomes)
 			}
 		})
 	}
+}
+
+// slowJoinersFirst moves KafkaJS and aiokafka to the front. Each makes all TLS handshakes of its group in one thread.
+// Once the other fleets fill two cores, that can use up the margin of its time.
+func slowJoinersFirst(fleets []fleet) {
+	priority := map[string]int{"kafkajs": 2, "aiokafka": 1}
+	slices.SortStableFunc(fleets, func(a, b fleet) int { return priority[b.library] - priority[a.library] })
 }
 
 // measure runs all fleets at once, and logs their outcomes.
