@@ -15,6 +15,11 @@ import (
 // BenchmarkDeadLetters is BenchmarkShareConsumption for a group that rejects one record in a hundred.
 // On each broker, rounds without a target, with letters and with copies alternate. 0.9.0 has only the first.
 // Kafka gets a fifth of the records, so that its rounds take about as long.
+//
+// Measured with 0.10.0 on 2 cores of a Xeon at 2 GHz, Linux 7.3, in 25 rounds:
+// the group keeps 0.77 of its rate with letters, and 0.69 with copies. A letter costs the broker
+// 30 microseconds of CPU, or 63 with a copy, and waits for a sync. Kafka 4.4.0 keeps 0.70 and 0.41.
+// It had 5 rounds in a run of its own, and warms up for only nine short ones.
 func BenchmarkDeadLetters(b *testing.B) {
 	records := 200_000
 	if testing.Short() {

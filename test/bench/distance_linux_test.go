@@ -22,6 +22,18 @@ const distantTopics = 100
 
 // TestCommandsAtADistance reports the time of each command against its target, with both brokers 80 ms
 // away. It fails only for a wrong result. It is no Benchmark, because only a test can enter a sandbox.
+//
+// Measured with 0.10.0 on 2 cores of a Xeon at 2 GHz, Linux 7.3, in one round:
+//
+//	command                  on kaasd  on Kafka
+//	group describe           1.9 s     1.9 s
+//	group export             1.2 s     1.2 s
+//	group reset --from-file  3.0 s     3.5 s
+//	group delete             2.3 s     2.4 s
+//	topic create             2.7 s     12.7 s
+//	topic delete             2.0 s     3.8 s
+//
+// Kafka was newly started. docs/reference/benchmarks.md has the copy and the comparison.
 func TestCommandsAtADistance(t *testing.T) {
 	soak.Only(t)
 	if !sandbox.Enter(t) {

@@ -23,6 +23,16 @@ import (
 )
 
 // BenchmarkGrowth reports the broker's CPU time for operations on n and 10n objects.
+//
+// Measured with 0.8.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18:
+//
+//	size                     adding them  start  scrape of /metrics
+//	90,000 empty partitions  0.5 s        0.6 s  198 ms
+//	10,000 classic groups    3.7 s        0.3 s  106 ms
+//	100,000 users                         2.4 s  156 ms
+//
+// The first ListOffsets for all of those partitions takes 3.2 s. Opening 10,000 connections takes 2.8 s,
+// and they cost 24 ms per second while idle. Repeated runs can differ by a factor of two.
 func BenchmarkGrowth(b *testing.B) {
 	for _, dimension := range []struct {
 		name string

@@ -23,6 +23,9 @@ const shareMembers = 4 // and as many partitions
 // use the Java defaults: batches of 16 KiB, and fetches of 500 records that wait 500 ms.
 // Four franz-go members read a million records from four partitions.
 // With -short, it only checks that the benchmark works.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+// 764,000 records/s at 0.56 microseconds of broker CPU each. Kafka 4.4.0 delivers 178,000 at 8.9.
 func BenchmarkShareConsumption(b *testing.B) {
 	records, warmups := 1_000_000, 5
 	if testing.Short() {

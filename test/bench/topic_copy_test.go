@@ -13,6 +13,11 @@ import (
 )
 
 // BenchmarkTopicCopy reports the speed of a verified copy as a ratio to that of perf produce.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18:
+// the ratio is 0.44 to 0.62. The peak RSS is 100 MiB from a backup and 125 MiB from a broker, for 512 MiB
+// of records as for 2 GiB. The command runs with GOGC=300 unless that is set. GOGC=100 keeps it below
+// 90 MiB, for about 13% more CPU time.
 func BenchmarkTopicCopy(b *testing.B) {
 	for _, size := range []string{"512MiB", "2GiB"} {
 		b.Run(size, func(b *testing.B) {

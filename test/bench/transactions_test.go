@@ -30,6 +30,12 @@ const (
 // Kafka delays a transaction that begins before the previous one has its markers. The
 // benchmark lowers that backoff from 20 ms to 1 ms, so that it does not dominate, and
 // keeps the retries in the broker, because the client would wait much longer.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+//
+//	producers  kaasd  log.flush=os  Kafka 4.4.0, warm for only 25 s
+//	1          719    1,699         263
+//	16         3,182  5,173         947
 func BenchmarkTransactions(b *testing.B) {
 	kafka := harness.RunKafka(b, harness.ServerJVM, "add.partitions.to.txn.retry.backoff.ms=1", "add.partitions.to.txn.retry.backoff.max.ms=5000")
 	brokers := map[string][]*kgo.Client{

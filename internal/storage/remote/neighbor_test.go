@@ -227,6 +227,14 @@ func (load neighborLoad) run(c *cluster) (r neighborResult) {
 }
 
 // Each load runs without and with turns, and copies gigabytes.
+//
+// Measured with 0.8.0 in virtual time, without and then with turns. docs/reference/benchmarks.md has more cases.
+//
+//	store                                      quiet p50, ms  neighbor's MB/s  WAL PUTs per second
+//	10 ms away at 40 MB/s, with checkpoints    1,523; 214     15; 21           41; 40
+//	10 ms away at 40 MB/s, wal.interval=auto   671; 664       36; 36           14; 14
+//	the S3 model without stalls, at 40 MB/s    1,870; 370     20; 38           42; 31
+//	that model on an unlimited link            188; 190       165; 162         56; 56
 func TestQuietTenantBesideBusyOnes(t *testing.T) {
 	soak.Only(t)
 	for _, load := range []neighborLoad{

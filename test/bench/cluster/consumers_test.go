@@ -134,6 +134,10 @@ func commitInALoop(l *load, group, topic string, pause time.Duration, options ..
 
 // BenchmarkTightCommitLoops times a quiet tenant's records on three brokers, while 20 groups of another
 // tenant commit as fast as they can. Fast commits are on for records, and then for both kinds.
+//
+// Measured with a prerelease of 0.8.0 on 2 cores of a Xeon at 2 GHz, in one round:
+// the quiet tenant's median acknowledgement is 13 ms with records, and 18 ms with both kinds.
+// The groups make 316 and 952 commits per second.
 func BenchmarkTightCommitLoops(b *testing.B) {
 	stores := runModeledStores(b)
 	reportMedians(b, func() figures {

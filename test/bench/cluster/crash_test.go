@@ -16,6 +16,11 @@ const downtime = 12 * time.Second
 // BenchmarkCrash is BenchmarkRollingRestart with other faults. "killed" sends SIGKILL to each broker in
 // turn. "lost" suspends one for good, so that it neither responds nor closes a connection. Unlike
 // a lost machine, it still completes TCP handshakes.
+//
+// A successor reads the summaries of up to 2,400 WAL objects. With a WAL of that length
+// and 1,000 partitions, all partitions acknowledged again 1.1 to 1.9 s after a kill. That is the range of
+// make bench-model ARGS='-run Workloads/kill -seed N' for the seeds 1 to 3, in virtual time, with a
+// prerelease of 0.9.0.
 func BenchmarkCrash(b *testing.B) {
 	options := numbered.Options{Partitions: 6, Rate: 6}
 	for _, d := range []disruption{

@@ -49,6 +49,16 @@ var fastCommitCases = []fastCommitCase{
 // BenchmarkFastCommits runs one broker on the modeled store, without and then with
 // cluster.fast.commit.rate. A quiet tenant produces and consumes 50 records of 200 bytes a second,
 // with franz-go and no linger. A round measures 8 s of each case.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+//
+//	another tenant sends              p50; p99 without  with
+//	8 MB/s in batches of 256 KiB      72; 163 ms        3.8; 11 ms
+//	1.6 MB/s in batches of 8 KiB      55; 139 ms        3.7; 8.6 ms
+//
+// A tenant that sends all it can gets 12.9 MB/s without, and 13.3 MB/s with. With four clients of each, the
+// medians of offset commits and transactions change by 2% or less (one round, beside other work).
+// docs/reference/benchmarks.md has the other cases.
 func BenchmarkFastCommits(b *testing.B) {
 	stores := runModeledStores(b)
 	for _, tc := range fastCommitCases {

@@ -37,6 +37,9 @@ func BenchmarkAcknowledgement(b *testing.B) {
 
 // BenchmarkDeletions sends 16 KiB requests at 5 MB/s for a minute. The WAL objects of the first 30 s
 // fall due after about 45 s, so it reports on the last third, and on the first for comparison.
+//
+// Measured with 0.9.0 on 2 cores of a Xeon at 2 GHz, in three rounds:
+// the p99 is 52 ms during the deletions.
 func BenchmarkDeletions(b *testing.B) {
 	const byteRate, partitions, third = 5_000_000, 8, 6000
 	c := harness.NewCluster(b, harness.RunEtcd(b, 1), harness.RunMinIO(b), "--cluster-checkpoint-interval=30s", "--cluster-gc-delay=15s")
@@ -83,6 +86,9 @@ func scheduledAcks(b *testing.B, address string, byteRate, partitions, requests 
 
 // BenchmarkPipelining sends 16 KiB requests over one connection, with 1, 5 and 64 in
 // flight. A proxy adds 50 ms to each PUT.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+// 5 in flight move 5.4 times as much as one, and 64 move 52 times as much.
 func BenchmarkPipelining(b *testing.B) {
 	c := harness.NewCluster(b, harness.RunEtcd(b, 1), harness.RunMinIO(b))
 	c.Proxied = true

@@ -63,6 +63,9 @@ func (c *quotaCluster) setQuota(rate float64) {
 // BenchmarkQuotaPropagation measures the time from sending a higher quota to one broker
 // until every broker has responded on a connection that the old quota muted. The baseline
 // is the time from sending an etcd put until a watch delivers it.
+//
+// Measured with 0.8.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+// 3.2 ms, which is 2.0 times the baseline.
 func BenchmarkQuotaPropagation(b *testing.B) {
 	const samples, pause = 51, 20 * time.Millisecond // the pause lets background work end
 	c := startQuotaCluster(b, "broker")
@@ -111,6 +114,9 @@ func sendWhileMuted(conn *harness.Conn, partition int32) error {
 // BenchmarkQuotaAccuracy saturates a produce and a fetch quota of 1 MB/s with 4, 8 and 16
 // connections on the three brokers. It reports the error of the total in the cluster
 // scope, and the largest error of any broker in the broker scope.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+// the error is 0.2% in both scopes.
 func BenchmarkQuotaAccuracy(b *testing.B) {
 	const limit, warmUp, window = 1e6, 10 * time.Second, 20 * time.Second
 	for scope, budgets := range map[string]int{"broker": 3, "cluster": 1} {

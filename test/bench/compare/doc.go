@@ -3,4 +3,7 @@
 // docs/performance.md. It needs Linux:
 //
 //	make bench-compare ARGS='-workloads raw -rounds 3'
+//
+// kaasd's build uses no profile-guided optimization, which cannot speed up the kernel or the assembly
+// of checksums and codecs.
 package compare

@@ -85,6 +85,18 @@ func produceForever(t *target, batch []byte) func(*rawConn) error {
 
 // BenchmarkNeighbors reports a light tenant's p99 produce latency alone and beside each
 // kind of heavy tenant.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, and -brokers kaasd -length 4s:
+//
+//	heavy tenant                p99 alone  beside it
+//	bulk produce                0.37 ms    0.50 ms
+//	bulk fetch                  0.35 ms    0.38 ms
+//	highly compressed batches   0.27 ms    1.54 ms
+//	a flood of small requests   0.32 ms    0.56 ms
+//	commits to ever new groups  0.36 ms    0.77 ms
+//
+// The light producer sends 2 kB every millisecond. The heavy tenant has eight connections, and its pool
+// allows 10 MB/s, 10% of a thread and 500 groups.
 func BenchmarkNeighbors(b *testing.B) {
 	names := strings.Split(*brokerFlag, ",")
 	env := newEnvironment(b, names)

@@ -69,6 +69,19 @@ type neighborsPlan struct {
 // the host took a fifth of the CPU time in it or in the one before. The test fails if more than a
 // quarter of the periods do not count. Each period's line in the log has the stolen CPU time,
 // MinIO's slowest write and the use of the links.
+//
+// Measured with 0.8.0 on 2 cores of a Xeon at 2 GHz and Linux 6.18, by SUITES=neighbors make soak. Each broker
+// has a link of 10 MB/s, and etcd keeps its data in memory. The rolling restart is left out.
+//
+//	run                     median p99  periods below 100 ms  worst p99  slowest read  replay, MB/s
+//	with fast commits       21 ms       142 of 146            0.82 s     0.49 s        8.7 to 9.5
+//	also a compacted topic  16 ms       14 of 14              0.08 s     0.52 s        9.0 to 9.2
+//	without fast commits    132 ms      none                  0.43 s     0.53 s        9.7 to 9.8
+//
+// Alone, the quiet team usually reads its old records in under 0.1 s. The run without fast commits keeps
+// MinIO's data in memory too. If MinIO shares the disk with the brokers' caches, a replay makes its writes
+// take over a second, and the worst p99 is 1.1 to 1.7 s. The compacted partitions keep only 4 MB each. A pass
+// downloads and uploads all of that, so larger ones keep the link busy for longer.
 func TestQuietTeamBesideNeighbors(t *testing.T) {
 	if !soak.On {
 		t.Parallel()
