@@ -54,7 +54,9 @@ spec:
 {{ include "kaasd.name" $root }}{{ if (get $root.Values.listeners $name).service }}-{{ $name }}{{ end }}.{{ $root.Release.Namespace }}.svc
 {{- end }}
 
-{{/* The host name that a cluster's broker advertises by default: that of its own Service, or of its pod. */}}
+{{/* The host name that a cluster's broker advertises by default: that of its own Service, or of its pod.
+A Service keeps its address. A pod's changes with each restart, and DNS caches the old one for 30 s and a JVM for
+another 30. */}}
 {{- define "kaasd.brokerHost" -}}
 {{- $name := include "kaasd.name" . -}}
 {{ $name }}-$(POD_INDEX){{ if not .Values.cluster.fixedAddresses }}.{{ $name }}-headless{{ end }}.{{ .Release.Namespace }}.svc

@@ -6,7 +6,10 @@
    without data exits before it votes. It can neither form an empty cluster nor rejoin under its old ID.
 4. To admit a replacement, an operator creates the ConfigMap NAME-etcd-join with the real list.
 
-Like the volumes, a hook's ConfigMap outlives the release. Once it exists, no upgrade waits for etcd. */}}
+Like the volumes, a hook's ConfigMap outlives the release. Once it exists, no upgrade waits for etcd.
+
+Argo CD runs the hooks after the sync, whereas kubectl apply would create the ConfigMap too early. The first
+sync of a recovery waits for the lost etcd, so it never ends by itself, and blocks the next one. */}}
 {{- if include "kaasd.bundledEtcd" . }}
 {{- include "kaasd.validate" . }}
 {{- $name := print (include "kaasd.name" .) "-etcd" }}
