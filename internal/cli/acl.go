@@ -26,15 +26,29 @@ func newACL(a *app) *cobra.Command {
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "list ACLs",
-		Long: `List all ACLs, or those that the broker applies to the given principals, hosts, resources and
-operations: also through a wildcard, a prefix or a range, or because read implies describe.`,
+		Long: `List all ACLs, or those that the broker applies to the given principals, hosts,
+resources and operations: also through a wildcard, a prefix or a range, or
+because read implies describe.
+
+For example, --user ann --topic t --host 10.1.2.3 --operation describe also
+shows the rules for all users, a prefix of t, 10.0.0.0/8, the operation all, and
+an allowed read. With --prefix or a range, the command shows the rules for any
+part of it.`,
 		Example: "  kaasd acl list --user billing --topic invoices",
 		RunE:    l.selected(l.list),
 	}
 	add := &cobra.Command{
 		Use:   "add",
 		Short: "allow or deny operations",
-		Long:  "Allow or deny operations. Flags that take a value may be repeated, and the name '*' stands for all.",
+		Long: `Allow or deny operations. Flags that take a value may be repeated, and the name
+'*' stands for all.
+
+A rule that can never match is refused with exit code 2: for example, the host
+localhost, the principal user:ann or the topic orders*. The broker's API accepts
+such rules, as Kafka's does, and list and remove take them.
+
+An operator's rule for a member of a namespace has no effect unless it has the
+full name, such as crm.salaries.`,
 		Example: "  kaasd acl add --user shop --full-access shop.\n" +
 			"  kaasd acl add --user audit --consumer --prefix --topic shop. --group audit.\n" +
 			"  kaasd acl add --user monitor --cluster --operation describe,describe-configs",
@@ -44,8 +58,9 @@ operations: also through a wildcard, a prefix or a range, or because read implie
 	remove := &cobra.Command{
 		Use:   "remove",
 		Short: "remove ACLs",
-		Long: `Remove the ACLs that have exactly the given values. An omitted flag matches every value,
-but denials are removed only with --deny. The command shows the ACLs and asks for confirmation.`,
+		Long: `Remove the ACLs that have exactly the given values. An omitted flag matches
+every value, but denials are removed only with --deny. The command shows the
+ACLs and asks for confirmation. It fails if nothing matches.`,
 		Example: "  kaasd acl remove --user billing --producer --topic invoices\n  kaasd acl remove --user billing --dry-run",
 		RunE:    l.selected(l.remove),
 	}

@@ -86,3 +86,11 @@ func (a *app) printDryDeletion(names []string) error {
 func completeFlag(c *cobra.Command, name string, values ...string) {
 	_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
+
+// changesHelp ends the help of the topic and group commands.
+const changesHelp = `
+
+The commands change up to eight topics or groups at once. If a failure stops a
+command, it starts no further change, but those on their way can still succeed.
+A request that a mutation quota rejects is repeated for up to five minutes,
+unless the throttle exceeds 5 s.`

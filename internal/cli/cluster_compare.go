@@ -28,8 +28,40 @@ func newClusterCompare(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compare",
 		Short: "list what one Kafka cluster lacks of another",
-		Long: `Compare the topics, configs, records, groups, ACLs and quotas of any two Kafka clusters.
-The command only reads. It exits with 1 if it finds a gap or cannot check something.`,
+		Long: `Compare the topics, configs, records, groups, ACLs and quotas of any two Kafka
+clusters, but not their users or broker settings. The command only reads, but
+reads both completely. --from-bootstrap and --from-command-config select the
+source, and the usual flags the target. Either side can be a namespace, with the
+login of its admin. Two namespaces of one cluster count as two clusters.
+
+Each finding is a gap, unchecked or a note. The exit code is 1 unless all are
+notes. These are gaps:
+
+  - A topic is missing, or has another partition count.
+  - A topic's own config differs, or its inherited retention, cleanup policy,
+    size limit or timestamp type. Replication settings may differ.
+  - A key, value, header or timestamp is missing, foreign or out of order. In a
+    compacted topic, only the last value of each key counts.
+  - A group has no offset, would skip records, or had caught up but would read
+    again. One that was behind may read again.
+  - An ACL or quota is missing or different.
+
+Topics, ACLs and quotas that only the target has are no gap. Nor are records
+that are aborted, repeated within about a million records, or deleted from the
+start of the source. Nor are those that are past retention.ms on both sides and
+deleted from the start of the target.
+
+Open transactions, a source that still has producers or group members, missing
+permissions and topics that an ACL may hide are unchecked. So are equal cluster
+IDs, because a cluster would pass a comparison with itself. For a restored or
+imported copy, pass --skip identity.
+
+A correct copy is reported as a gap in three cases. Check such a topic with
+kaasd topic consume, and leave it out with --exclude:
+
+  - retention.bytes has deleted records only from the target.
+  - Retention has deleted a key of a compact,delete topic only from the source.
+  - The target repeats records from more than about a million records earlier.`,
 		Example: "  kaasd cluster compare --from-bootstrap old-kafka:9092 --bootstrap-server localhost:9092",
 		Args:    noArgs,
 		RunE:    m.run,

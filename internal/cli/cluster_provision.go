@@ -11,9 +11,18 @@ func newClusterImport(a *app) *cobra.Command {
 	return withClusterSettings(&cobra.Command{
 		Use:   "import [FILE]",
 		Short: "create a cluster from the data directory of a stopped single node",
-		Long: `Create a cluster from the data directory of a cleanly stopped single node.
-The directory is not changed. cluster.prefix must be unused in etcd and in the bucket.
-After an interruption, run the command again to resume.
+		Long: `Create a cluster from the data directory of a cleanly stopped single node. The
+directory is not changed. cluster.prefix must be unused in etcd and in the
+bucket.
+
+The import keeps the cluster ID, topic IDs, records and their offsets, configs,
+quotas, ACLs, SCRAM credentials, delegation tokens, groups, committed offsets
+and producer sequences. Open transactions are kept until they time out, and
+leader epochs continue above the single node's.
+
+It verifies every batch and stops at a damaged one. After an interruption, run
+the command again: it skips the segment files that are already imported. It
+cannot resume once the single node has run again. Use another prefix then.
 
 FILE, the flags and the environment are the same as for kaasd start.`,
 		Example: "  kaasd cluster import --data-dir /var/lib/kaasd --config cluster.yaml",
@@ -25,10 +34,19 @@ func newClusterRecover(a *app) *cobra.Command {
 	return withClusterSettings(&cobra.Command{
 		Use:   "recover [FILE]",
 		Short: "fill an empty etcd from the bucket after etcd has lost its data",
-		Long: `Fill an empty etcd from the bucket after etcd has lost its data. Stop all brokers first.
-All acknowledged records and offset commits are recovered, except the last two seconds of fast commits.
-Transactions without a decision are aborted.
-After an interruption, run the command again to resume.
+		Long: `Fill an empty etcd from the bucket after etcd has lost its data. Stop all
+brokers first. All acknowledged records and offset commits are recovered, except
+the last two seconds of fast commits. Transactions without a decision are
+aborted. After an interruption, run the command again to resume.
+
+The command first watches the bucket for 11 s, and fails if the cluster is
+running, even if it is idle. It cannot detect brokers that are paused or cut
+off. Those exit once they notice the recovery, and the writes that they
+acknowledge until then are lost.
+
+It holds about 256 MiB of records in memory at a time. Objects that the
+recovered cluster does not use stay in the bucket for one
+cluster.gc.scan.interval.
 
 FILE, the flags and the environment are the same as for kaasd start.`,
 		Example: "  kaasd cluster recover --config cluster.yaml",

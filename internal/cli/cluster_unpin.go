@@ -16,8 +16,12 @@ func newClusterUnpin(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "unpin TOPIC [PARTITION...]",
 		Short: "let the controller place a topic's partitions again",
-		Long: "Removes the pins that a reassignment or a replica assignment has set, by default from all partitions.\n" +
-			"A partition stays on its broker until brokers join or leave. A move that has not begun is canceled.",
+		Long: `Removes the pins that a reassignment or a replica assignment has set, by default
+from all partitions. A partition stays on its broker until brokers join or
+leave. A move that has not begun is canceled.
+
+A placed partition is pinned to the first replica of its list. Another broker
+leads it while that one is down. A new reassignment moves the pin.`,
 		Example: "  kaasd cluster unpin orders 0 3",
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -30,8 +30,15 @@ func newDebug(a *app) *cobra.Command {
 		Use:   "bundle [FILE]",
 		Short: "write an archive with the facts for a bug report, without secrets or records",
 		Long: `Write an archive with the facts for a bug report, without secrets or records.
-FILE defaults to kaasd-debug-TIME.tar.gz; "-" is stdout. On the broker's host, the
-archive also has its settings, recent log and profiles.`,
+FILE defaults to kaasd-debug-TIME.tar.gz; "-" is stdout, which suits kubectl
+exec.
+
+On the broker's host, the archive also has its settings, recent log and
+profiles. From another host, or with data.dir=:memory:, only the HTTP endpoints
+are available. Add --http if the broker's HTTP address was set by a flag.
+
+If the broker is down or a part cannot be reached, the command still succeeds,
+and contents.json says what is missing and why.`,
 		Args: atMostOne("FILE"),
 		RunE: b.run,
 	}

@@ -25,9 +25,23 @@ type groupCommand struct {
 
 func newGroup(a *app) *cobra.Command {
 	g := &groupCommand{app: a}
-	list := &cobra.Command{Use: "list", Short: "list groups of all types", Args: noArgs, RunE: g.connected(g.list)}
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "list groups of all types",
+		Long:  `List groups of all types.` + tenantColumnHelp,
+		Args:  noArgs,
+		RunE:  g.connected(g.list),
+	}
 	describe := &cobra.Command{
-		Use: "describe [NAME...]", Short: "show the members and lag of some or all groups", RunE: g.connected(g.describe),
+		Use:   "describe [NAME...]",
+		Short: "show the members and lag of some or all groups",
+		Long: `Show the members and lag of some or all groups, of any type. A group at offset 5
+of a partition with the offsets 20 to 100 has a lag of 80, whereas
+kafka-consumer-groups.sh also counts the 15 deleted records.
+
+The command names an open transaction or a throttled member that holds the group
+back. To see throttled members, you need the right to run kaasd tenant describe.` + tenantColumnHelp,
+		RunE:    g.connected(g.describe),
 		Example: "  kaasd group describe billing",
 	}
 	remove := &cobra.Command{
@@ -36,6 +50,7 @@ func newGroup(a *app) *cobra.Command {
 	}
 	g.change.bind(remove)
 	c := group(a, "group", "manage groups on kaasd or any Kafka cluster", list, describe, remove)
+	c.Long = `Manage groups on kaasd or any Kafka cluster.` + changesHelp
 	for _, child := range c.Commands() {
 		addKafkaFlags(child, &g.kafka)
 	}

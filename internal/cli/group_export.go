@@ -22,10 +22,15 @@ func newGroupExport(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export [NAME...]",
 		Short: "print the offsets of some or all groups, for group reset --from-file",
-		Long: `Print the offsets of some or all groups as CSV. kaasd group reset --from-file restores
-them, and so does kafka-consumer-groups.sh --reset-offsets --from-file.
+		Long: `Print the offsets of some or all groups as CSV. kaasd group reset --from-file
+restores them, and so does kafka-consumer-groups.sh --reset-offsets --from-file.
 
-With one NAME, a line is topic,partition,offset. Otherwise it is group,topic,partition,offset.`,
+With one NAME, a line is topic,partition,offset. Otherwise it is
+group,topic,partition,offset.
+
+The command prints nothing if it fails or finds no offset. It omits the topics
+that you may not describe, and share groups unless you name them. Like Kafka's
+file, this one omits the metadata of a commit, and a reset clears that.`,
 		Example: "  kaasd group export billing > billing.csv\n  kaasd group reset billing --from-file billing.csv",
 		RunE:    func(c *cobra.Command, names []string) error { return g.run(c.Context(), names) },
 	}

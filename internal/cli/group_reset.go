@@ -43,11 +43,19 @@ func newGroupReset(a *app) *cobra.Command {
 		Short:      "rewind or advance a group without members, or restore its offsets from a file",
 		Long: `Change the offsets of a group without members. The command shows the old and new
 offsets and asks for confirmation. With --topic or --from-file, it also creates a new group.
+An age counts from now, so --to 1h advances a group that is two hours behind.
 
 ` + client.PositionHelp("--to", "+N, -N                N offsets after or before the group's offset") + `
 
 --from-file takes the CSV of kaasd group export or kafka-consumer-groups.sh --export.
-Without NAME, the command resets every group that the file names.`,
+Without NAME, the command resets every group that the file names, and its JSON
+has one result per group in "groups". If the lines name no group, NAME may be
+another or a new one. --topic selects lines. To restore a share group that no
+longer exists, add --share.
+
+Nothing changes if a line is invalid, a partition is missing or a group has
+members. Offsets that the file lacks are kept, and one outside its partition
+moves to the nearest end.`,
 		Example: `  kaasd group export billing > billing.csv             # save the offsets
   kaasd group reset billing --to 1h                    # rewind to one hour ago
   kaasd group reset billing --from-file billing.csv    # restore them

@@ -17,9 +17,38 @@ func newInit(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init [DIR]",
 		Short: "write the configuration of a broker that teams can share",
-		Long: "Write a configuration with SCRAM, ACLs and Kafka's quotas into DIR, or the current\n" +
-			"directory, with a super user and its client file. Nothing is overwritten: beside the\n" +
-			"kaasd.yaml of the package or the image, the configuration is shared.yaml.",
+		Long: `Write the configuration of a broker that teams can share into DIR, or the
+current directory. The three files have mode 0600:
+
+  kaasd.yaml        one SCRAM-SHA-512 listener, the authorizer and
+                    quota.model: kafka; all paths are absolute
+  credentials.json  the super user
+  admin.properties  its client file, named after --super-user, with the only
+                    copy of its password and a copy of the CAs
+
+If one of these or DIR/data exists, the command writes nothing and exits with 1.
+Other files in DIR do not matter.
+
+If DIR has the kaasd.yaml of the package or the image, with its first comment,
+the configuration is shared.yaml instead, and takes only data.dir from that
+file. Data in that directory stops the command, unless --data-dir names it.
+Beside the package's file, all users can read the configuration, and the group
+kaasd the credentials.
+
+If --data-dir holds data, its users and ACLs stay valid, but not those of an
+earlier credentials file.
+
+--tenants-file sets tenants.file. Each tenant's first admin gets an entry in
+credentials.json, and the file TENANT.properties.
+
+--keep-existing accepts the files of an earlier run if their settings fulfill
+the flags, also beside other listeners. It adds a login only for an admin who
+has neither an entry nor a file. A password that was set through the Kafka API
+takes precedence over that login.
+
+In the image, both listeners default to all interfaces. Without --advertise, the
+broker chooses its address for each connection. The certificate and its key stay
+where they are. The certificate must be valid for the host in the client file.`,
 		Example: `  kaasd init
   kaasd init /etc/kaasd --tenants-file /etc/kaasd/tenants.yaml
   kaasd init /srv/kaasd --listen :9094 --advertise kafka.example \

@@ -32,3 +32,9 @@ func withTenantColumn(rows [][]string, tenants []string) [][]string {
 	}
 	return rows
 }
+
+// tenantColumnHelp ends the help of the commands that show the tenant of a name.
+const tenantColumnHelp = `
+
+With Describe and DescribeConfigs on the cluster, the command also shows the
+stored tenant of each name, in JSON as "tenant".`

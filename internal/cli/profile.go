@@ -190,8 +190,10 @@ func newProfileDelete(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "delete a profile from this machine; nothing changes on the broker",
-		Args:  oneArg("NAME"),
-		RunE:  func(_ *cobra.Command, args []string) error { return a.deleteProfile(args[0], yes) },
+		Long: `Delete a profile from this machine, and the selection if it is this profile.
+Nothing changes on the broker.`,
+		Args: oneArg("NAME"),
+		RunE: func(_ *cobra.Command, args []string) error { return a.deleteProfile(args[0], yes) },
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c

@@ -13,8 +13,12 @@ func newProfileConvert(a *app) *cobra.Command {
 		Use:        "convert FILE",
 		SuggestFor: []string{"export"},
 		Short:      "write a client file's login for Java, for librdkafka or as variables",
-		Long: `Copy the address, SCRAM login and CAs of a client file in any of the three formats
-into a new file, which is named after the user. It needs no broker.`,
+		Long: `Copy the address, SCRAM login and CAs of a client file in any of the three
+formats into a new file, which is named after the user. It needs no broker. FILE
+can be - for stdin.
+
+The command names the properties that it does not copy. It rejects PLAIN, OAuth,
+delegation tokens and client certificates.`,
 		Example: `  kaasd profile convert shop.properties --client-format librdkafka
   kaasd profile convert shop.properties --client-format env --client-properties -`,
 		Args: oneArg("FILE"),

@@ -27,9 +27,13 @@ func newProfileSave(a *app) *cobra.Command {
 		Use:        "save NAME",
 		SuggestFor: []string{"add", "create", "set"},
 		Short:      "try a connection, and save it as a profile",
-		Long: `Log in to kaasd or any other Kafka cluster, and save the address and the login in a
-file that only you can read. Passwords are copied into it. Certificates and keys
-stay in their files. Without a password flag, --sasl-user asks for the password.`,
+		Long: `Log in to kaasd or any other Kafka cluster, and save the address and the login
+in a file that only you can read. Passwords are copied into it. Certificates and
+keys stay in their files. Without a password flag, --sasl-user asks for the
+password.
+
+Saving selects nothing, unless you pass --use. The profile gets the HTTP
+endpoint that kaasd reports if that needs no login; otherwise pass --http.`,
 		Example: `  kaasd profile save prod --bootstrap-server kafka.example.com:9092 --sasl-user alice --use
   kaasd profile save shop --command-config shop.properties`,
 		Args: oneArg("NAME"),

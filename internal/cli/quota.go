@@ -11,9 +11,27 @@ import (
 )
 
 func newQuota(a *app) *cobra.Command {
-	return group(a, "quota", "manage client quotas on kaasd or any Kafka cluster",
+	c := group(a, "quota", "manage client quotas on kaasd or any Kafka cluster",
 		newQuotaDescribe(a), newQuotaSet(a), newQuotaUnset(a), newQuotaResolve(a), newQuotaTop(a), newQuotaExport(a), newQuotaImport(a),
 		newQuotaSuggest(a), newQuotaValidate(a))
+	c.Long = `Manage client quotas on kaasd or any Kafka cluster.
+
+The commands warn on stderr if a quota may not do what you expect, as when a
+restart will lose it. That does not change the exit code. Warnings about base
+values, unknown users and inactive quotas need the broker's HTTP endpoint, which
+the commands find with DescribeConfigs. Set --http if its port is mapped or it
+uses TLS.
+
+set, unset, describe, import and export accept --broker. In the user model, they
+go to all live brokers by default, and --broker ID selects one. In the kafka
+model, they go to any one broker. A change is then sent once even with --broker
+all, and is a usage error with --broker ID.
+
+The output has one section per broker. JSON has the first broker's result at the
+top level, and each result with its "broker" in the array "brokers". If a broker
+is unreachable or rejects a change, the others are still changed and the command
+fails.`
+	return c
 }
 
 func addEntityFlags(c *cobra.Command) {

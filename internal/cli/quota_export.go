@@ -15,7 +15,10 @@ func newQuotaExport(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export",
 		Short: "print all quotas as JSON for kaasd quota import",
-		Args:  noArgs,
+		Long: `Print all quotas as JSON for kaasd quota import. Base quotas are included, and
+become overrides when imported. The command fails if the selected brokers have
+different quotas.`,
+		Args: noArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := a.out.requireOpen("the quotas"); err != nil {
 				return err

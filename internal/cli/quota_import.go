@@ -32,13 +32,25 @@ func newQuotaImport(a *app) *cobra.Command {
 		Use:   "import FILE|-",
 		Short: "import quotas from a file or another cluster",
 		Long: `Import quotas from a file, stdin (-) or another cluster. The command lists the
-changes and asks for confirmation. Other quotas are kept unless --replace is set.
+changes and asks for confirmation. Other quotas are kept unless --replace is
+set.
 
 The file is the output of one of these commands:
   kaasd quota export
   kafka-configs.sh --describe
   rpk cluster quotas describe --format json (or yaml)
-  kcl quota describe --format json`,
+  kcl quota describe --format json
+
+Each entity changes atomically. If the broker rejects some entities, the command
+lists them, applies the others and exits with 5.
+
+Outputs of kafka-configs.sh can be concatenated. The "Configs for" lines of
+older versions are accepted. SCRAM credentials and # comments are skipped. rpk
+prints {} for a cluster without quotas, which changes nothing and is rejected
+with --replace. To remove all quotas, import {"quotas":[]}.
+
+Unknown keys and entity types are errors unless --skip-unknown is set. So is
+client-id-prefix if the target is Apache Kafka or uses the user model.`,
 		Example: "  kaasd quota import quotas.json --dry-run\n  kaasd quota import --from-bootstrap old-kafka:9092",
 		Args:    atMostOne("FILE"),
 		RunE:    func(c *cobra.Command, args []string) error { return q.run(c.Context(), args) },

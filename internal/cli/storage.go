@@ -30,8 +30,10 @@ func newStorageVerify(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify DIR",
 		Short: "check that the data directory of a stopped single node is complete and valid (read-only)",
-		Args:  oneArg("DIR"),
-		RunE:  func(_ *cobra.Command, args []string) error { return a.verifyStorage(args[0]) },
+		Long: `Check that the data directory of a stopped single node is complete and valid.
+The command only reads.` + checkedHelp,
+		Args: oneArg("DIR"),
+		RunE: func(_ *cobra.Command, args []string) error { return a.verifyStorage(args[0]) },
 	}
 }
 
@@ -105,3 +107,9 @@ func (a *app) printChecked(c segment.Checked) {
 	a.printLine("checked %s, %s, %s, %s", output.Count(c.Topics, "topic", "topics"), output.Count(c.Partitions, "partition", "partitions"),
 		output.Count(int(c.Records), "record", "records"), bytesize.Approx(float64(c.Bytes)))
 }
+
+// checkedHelp ends the help of the commands that verify a data directory.
+const checkedHelp = `
+
+The counts leave out internal logs and partitions that were never written to.
+With -o json they are under "checked".`

@@ -52,10 +52,18 @@ func newTenantCreate(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create NAME [KEY=VALUE...]",
 		Short: "create a tenant, and a client file for its admin",
-		Long: "Create a tenant. By default it has the users NAME and NAME.*, the admin NAME, and\n" +
-			"the topics, groups and transactional IDs that begin with \"NAME.\". With --namespace\n" +
-			"its applications use their own names, and the broker adds that prefix. After an\n" +
-			"interruption, the same command finishes the work.",
+		Long: `Create a tenant, generate its first admin's password, and write a client file.
+By default it has the users NAME and NAME.*, the admin NAME, and the topics,
+groups and transactional IDs that begin with "NAME.". With --namespace its
+applications use their own names, and the broker adds that prefix.
+
+An empty --prefix gives the tenant no names, and an empty --admins no admin.
+NAME is the default admin only if it is a member and there is a prefix. An admin
+who already has a password keeps it, and gets no file; asking for one on stdout
+is then an error. ANONYMOUS gets neither.
+
+The command accepts a tenant that exists with the same keys, so the same command
+finishes an interrupted run. Until then, the file's name ends in .unfinished.` + tenantKeysHelp + tenantChangeHelp,
 		Example: "  kaasd tenant create shop --namespace --produce 20MiB --total-retention 100GiB --max-storage 200GiB\n" +
 			"  kaasd profile save shop --command-config shop.properties",
 		Args: atLeastOne("NAME"),
@@ -148,8 +156,11 @@ func (a *app) printTenantKeys(t *stored.Tenant) {
 func newTenantSet(a *app) *cobra.Command {
 	t := &tenantChange{app: a}
 	c := &cobra.Command{
-		Use:     "set NAME [KEY=VALUE...]",
-		Short:   "change a tenant's limits, users, prefix or namespace",
+		Use:   "set NAME [KEY=VALUE...]",
+		Short: "change a tenant's limits, users, prefix or namespace",
+		Long: `Change a tenant's limits, users, prefix or namespace, and remove the keys in
+--unset. This needs an operator. With self_service, the tenant's admin can
+change restricted, protected and imports.` + tenantKeysHelp + tenantChangeHelp,
 		Example: "  kaasd tenant set shop --produce 10MiB --unset max-storage",
 		Args:    atLeastOne("NAME"),
 		RunE:    t.set,
@@ -201,9 +212,10 @@ func newTenantApply(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "create and change tenants to match a file",
-		Long: "Give each tenant in FILE exactly the keys that it has there. FILE is YAML or JSON as\n" +
-			"export prints it, or - for stdin. No tenant is deleted, and no password generated.\n" +
-			"restricted, protected, imports and self_service stay if an entry omits them.",
+		Long: `Give each tenant in FILE exactly the keys that it has there. FILE is YAML or
+JSON as export prints it, or - for stdin. No tenant is deleted, and no password
+generated. restricted, protected, imports and self_service stay if an entry
+omits them. All tenants change at once, or none does.` + tenantChangeHelp,
 		Example: "  kaasd tenant apply tenants.yaml --dry-run",
 		Args:    oneArg("FILE"),
 		RunE:    t.apply,
@@ -289,3 +301,16 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 	output.Table(t.out, "", rows)
 	return nil
 }
+
+// tenantKeysHelp is part of the help of the commands that take keys.
+const tenantKeysHelp = `
+
+Each key is a flag, such as --max-storage 200GiB, or an argument, such as
+max_storage=200GiB.`
+
+// tenantChangeHelp ends the help of the commands that change keys.
+const tenantChangeHelp = `
+
+The command prints the effects of the change. A new or much lower
+total_retention needs --delete-data. The command then first prints what the
+topics hold, and which are exempt.`

@@ -38,6 +38,8 @@ func newTenantDelete(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "delete a tenant with its credentials, quotas and ACLs",
+		Long: `Delete a tenant with its credentials, quotas and ACLs. The command lists what
+belongs to the tenant and the effects of the change, and asks for confirmation.`,
 		Example: `  kaasd tenant delete shop --dry-run
   kaasd tenant delete shop --delete-data`,
 		Args: oneArg("NAME"),

@@ -28,8 +28,17 @@ func newTenantDescribe(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "describe [NAME]",
 		Short: "show a tenant's use of its limits, its users, and who is throttled",
-		Long:  "Show a tenant's keys and its status, summed over the brokers. NAME defaults to the\ncaller's own tenant.",
-		Args:  atMostOne("NAME"),
+		Long: `Show a tenant's keys and its status, summed over the brokers. NAME defaults to
+the caller's own tenant.
+
+A note on stderr says if a tenant without total_retention is heading for its
+max_storage: its current produce rate times the default retention exceeds that
+limit. It names a large topic that deletes records and sets no retention of its
+own. The time left assumes that nothing is deleted meanwhile.
+
+With -o json there is no note, and rates and applications have last_throttled_at
+once they have been throttled.`,
+		Args: atMostOne("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
 				a.warnAboutTenantFile(c.Context(), cluster, args...)

@@ -28,8 +28,21 @@ func newTenantMetrics(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "metrics",
 		Short: "serve your tenant's use, limits, throttles and group lag to Prometheus",
-		Long: "Serve the metrics of the caller's own tenant at /metrics until interrupted. It needs only\n" +
-			"a member's login and the Kafka port. The endpoint has no authentication.",
+		Long: `Serve the metrics of the caller's own tenant at /metrics until interrupted. It
+needs only a member's login and the Kafka port. The endpoint has no TLS or
+authentication. A scrape returns the latest results at once. --interval is at
+least 1s.
+
+The status comes through the tenant's status allowance, also at a limit. The lag
+covers the groups and topics that the login may describe. It counts against the
+tenant's request time and connections, as the application kaasd-metrics, but not
+against its fetch rate. Reading it takes two connections, so the lag is missing
+if max_connections keeps the command from opening them, or if a poll takes over
+15 s.
+
+The command exits if its first login is rejected or is not a member's. It
+outlasts unreachable brokers, and reads --command-config again after a failed
+login.`,
 		Example: "  kaasd tenant metrics --command-config shop.properties",
 		Args:    noArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return t.run(c.Context()) },

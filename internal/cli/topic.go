@@ -30,9 +30,23 @@ type topicCommand struct {
 
 func newTopic(a *app) *cobra.Command {
 	t := &topicCommand{app: a}
-	list := &cobra.Command{Use: "list", Short: "list topics with their sizes, except internal ones", Args: noArgs, RunE: t.list}
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "list topics with their sizes, except internal ones",
+		Long: `List topics, except internal ones. SIZE has the bytes of one replica. It is -
+for an import, or if a leader has not responded in 5 s. A login that may not see
+sizes gets the list without that column, and the broker logs the denial. In
+JSON, an unknown size_bytes is omitted.` + tenantColumnHelp,
+		Args: noArgs,
+		RunE: t.list,
+	}
 	create := &cobra.Command{
-		Use: "create NAME...", Short: "create topics", Args: atLeastOne("NAME"), RunE: t.create,
+		Use:   "create NAME...",
+		Short: "create topics",
+		Long: `Create topics. --if-not-exists changes neither the partitions nor the configs of
+a topic that exists.`,
+		Args:    atLeastOne("NAME"),
+		RunE:    t.create,
 		Example: "  kaasd topic create orders --partitions 3 --config retention.ms=1d --config retention.bytes=1GiB",
 	}
 	create.Flags().Int32Var(&t.partitions, "partitions", -1, "number of partitions; -1 uses the broker's default")
@@ -45,6 +59,8 @@ func newTopic(a *app) *cobra.Command {
 	}
 	t.change.bind(remove)
 	c := group(a, "topic", "manage, write and read topics on kaasd or any Kafka cluster", list, create, remove)
+	c.Long = `Manage, write and read topics on kaasd or any Kafka cluster, also in a
+namespace.` + changesHelp
 	for _, child := range c.Commands() {
 		addKafkaFlags(child, &t.kafka)
 	}

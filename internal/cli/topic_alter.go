@@ -39,8 +39,10 @@ func newTopicAlter(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alter NAME",
 		Short: "change the configs of a topic, or add partitions",
-		Long: `Change the configs of a topic, or add partitions. The command asks for confirmation
-before it adds partitions, deletes a config, or changes retention or the cleanup policy.`,
+		Long: `Change the configs of a topic, or add partitions. The command asks for
+confirmation before it adds partitions, deletes a config, or changes retention
+or the cleanup policy. It first says if the change ends an exemption from a
+total retention, with the sizes that the login may see.`,
 		Example: "  kaasd topic alter orders --config retention.ms=1d --partitions 6 --dry-run",
 		Args:    oneArg("NAME"),
 		RunE:    t.run,

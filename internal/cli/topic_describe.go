@@ -48,8 +48,13 @@ func newTopicDescribe(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "describe NAME",
 		Short: "show the size, owner, partitions, retention and configs of a topic",
-		Long: `Show the size, owner, partitions, retention and configs of a topic. The size is that of
-one replica. The owner is the tenant, pool or user whose limits the records count against.`,
+		Long: `Show the size, owner, partitions, retention and configs of a topic. The size is
+that of one replica. The owner is the tenant, pool or user whose limits the
+records count against.
+
+Only a login that has Describe on the cluster or is in a namespace sees the
+size. Only operators and the owner itself see the owner. In JSON, size_bytes,
+owner and retention are null if they are unknown.` + tenantColumnHelp,
 		Example: "  kaasd topic describe orders --all-configs",
 		Args:    oneArg("NAME"),
 		RunE:    func(c *cobra.Command, args []string) error { return t.run(c.Context(), args[0]) },

@@ -51,7 +51,21 @@ func newTopicProduce(a *app) *cobra.Command {
 		Short: "write a record for each line of stdin",
 		Long: `Write a record for each line of stdin. The command stops at the first bad line or
 rejected record, and succeeds only if the broker has acknowledged every record.
-After a failure, it says which lines are stored.
+The topic must exist.
+
+After a failure or Ctrl-C, the command says which lines are stored and where to
+continue: "tail -n +500" gives a file from line 500 on. Nothing is sent after a
+line that is malformed or too large. If the broker rejects a record, later lines
+may already be stored, and the list has several ranges. With -o json, they are
+in stored_lines.
+
+A record can have up to the topic's max.message.bytes before compression, and at
+most 32 MiB. Without DescribeConfigs on the topic, the command assumes 1,000,000
+bytes and a retention of 7 days.
+
+A line ends at LF, CRLF or a lone CR, and the last one needs no ending. UTF-16
+is converted, and byte order marks are removed. An empty line is an empty
+record. With --key-separator or --format json, blank lines are skipped.
 
 With --format json, each line is an object as kaasd topic consume -o json or kcat -J
 prints it. A record keeps its partition and its timestamp, which is in milliseconds:
@@ -166,6 +180,25 @@ func newTopicConsume(a *app) *cobra.Command {
 		Short: "print the records of a topic",
 		Long: `Print the values of a topic's committed records, partition by partition, and stop at
 the end. With -o json, print one object per line, with keys, headers and offsets.
+
+An open transaction counts as the end, also for --from latest. With --follow,
+the command waits for new records, and reads added partitions from their start.
+
+Text is printed byte for byte, with two exceptions. A tombstone is null. Control
+characters other than tabs, bidirectional characters and invalid UTF-8 become
+escapes such as \n or \xff, also in a pipe, unless --raw is set. Backslashes are
+never escaped, so only -o json tells an escape from text that looks like one.
+
+With --group, the command commits only what it has written to stdout. That
+includes the lines that a program such as head leaves in the pipe, so use
+--max-records to take an exact number.
+
+Without --follow, the command fails if unread records are deleted, if the log is
+truncated and the next offset is gone, or if the broker stays down for 30 s.
+With --follow, it names the deleted offsets with the next record, and continues.
+After a truncation, as by a restore, it warns and continues where the restored
+log ends. It waits for a broker that is down, but fails if it is a member of a
+group.
 
 ` + client.PositionHelp("--from", "-N                    N offsets before the end"),
 		Example: "  kaasd topic consume orders --from -10 --follow\n  kaasd topic consume orders --group billing --max-records 100 -o json",

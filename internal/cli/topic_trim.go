@@ -35,7 +35,8 @@ func newTopicTrim(a *app) *cobra.Command {
 		Short: "delete the oldest records of a topic",
 		Long: `Delete the records before a position in each partition. The command shows the old and
 new start offsets and asks for confirmation. The broker frees the space of a segment once
-all of its records are deleted.
+all of its records are deleted, and that of the active segment after the next retention check.
+The command needs the Delete permission and a cleanup.policy other than compact.
 
 ` + client.PositionHelp("--to", "+N, -N                delete the first N offsets, or keep the last N") + `
 An offset beyond the end is refused instead.`,

@@ -22,18 +22,34 @@ import (
 )
 
 func newUser(a *app) *cobra.Command {
-	return group(a, "user", "manage users in a credentials file or through the Kafka API",
+	c := group(a, "user", "manage users in a credentials file or through the Kafka API",
 		newUserEdit(a, true, &cobra.Command{
-			Use: "add NAME [KEY=VALUE...]", Short: "add a user",
+			Use:   "add NAME [KEY=VALUE...]",
+			Short: "add a user",
+			Long: `Add a user. --restricted puts a member on its tenant's list "restricted" before
+the password is set, also if a pattern there covers it. It needs the Kafka API.
+If a pattern covers the user but its name cannot be stored, as when the list is
+full or the caller may not change it, the command succeeds with a note.` + userTargetHelp + userEditHelp,
 			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json\n" +
 				"  kaasd user add shop.billing --generate --client-format env --command-config shop.properties",
 		}),
 		newUserEdit(a, false, &cobra.Command{
-			Use: "set NAME [KEY=VALUE...]", Short: "change a user's quotas, password or authentication type",
+			Use:   "set NAME [KEY=VALUE...]",
+			Short: "change a user's quotas, password or authentication type",
+			Long: `Change a user's quotas, password or authentication type. A user of the file has
+one kind of login, and the command warns when it replaces another kind, such as
+SCRAM-SHA-256 or a certificate. Through the Kafka API, it changes the password
+of each mechanism that the user has, unless --mechanism selects one.` + userTargetHelp + userEditHelp,
 			Example: "  kaasd user set alice --fetch 2MiB --file credentials.json\n" +
 				"  (umask 077; kaasd user set alice --password-only --wait >alice.pw)",
 		}),
 		newUserRemove(a), newUserList(a))
+	c.Long = `Manage users in a credentials file or through the Kafka API.` + userTargetHelp + `
+
+A new file gets mode 0600. An existing file keeps its mode, owner, field order
+and unknown fields. Concurrent commands wait up to 5 s for each other. A write
+by another program is detected up to the final rename.`
+	return c
 }
 
 // userEdit implements user add and user set.
@@ -261,8 +277,14 @@ func newUserRemove(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "remove a user",
-		Args:  oneArg("NAME"),
-		RunE:  func(c *cobra.Command, args []string) error { return a.removeUser(c, &target, args[0], yes) },
+		Long: `Remove a user. Through the Kafka API, this deletes the passwords of all
+mechanisms. The name stays on its tenant's list "restricted".
+
+With a file, the command asks the broker at --http, or the local one, for the
+user's other credentials. JSON output has them in other_credentials. The exit
+code is 0 even if one remains.` + userTargetHelp,
+		Args: oneArg("NAME"),
+		RunE: func(c *cobra.Command, args []string) error { return a.removeUser(c, &target, args[0], yes) },
 	}
 	target.bind(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")

@@ -122,3 +122,20 @@ func (a *app) baseQuotasFromFlags(c *cobra.Command) (map[string]float64, error) 
 	}
 	return quotas, nil
 }
+
+// userEditHelp ends the help of user add and user set.
+const userEditHelp = `
+
+Passwords are stored as SCRAM keys with 8,192 iterations. To keep the output of
+--password-only in a file, set umask 077 first. Another user's tlsCN, names that
+are not UTF-8 or exceed 4,096 bytes, and NUL bytes are rejected.
+
+With a file, the command asks the broker at --http, or the local one, for the
+user's other credentials. JSON output has them in other_credentials. If an
+override from the Kafka API hides a quota in the file, the command prints a
+note. The exit code is 0 in both cases.
+
+With --wait, the command returns once the broker has the change, or fails after
+--timeout and leaves it in place. For a file, it waits until the broker at
+--http has loaded it, and fails if the user has another password that may take
+precedence. Through the API, it logs in to each broker with the new password.`

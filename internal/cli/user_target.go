@@ -185,3 +185,11 @@ func namesWithSource(users []admin.User, source string) (names []string) {
 	}
 	return names
 }
+
+// userTargetHelp says where the user commands take effect.
+const userTargetHelp = `
+
+Users are in the credentials file by default. With a --bootstrap-server,
+--command-config or --profile flag, they are instead the SCRAM users of any
+Kafka cluster, whose quotas need kaasd quota set. Neither KAASD_BOOTSTRAP_SERVER
+nor a selected profile has that effect.`
