@@ -448,13 +448,14 @@ def attempt(client, name, trial):
 
 
 def table(cells, trials):
-    """The page's part that a run writes: who does what, what is missing and why."""
-    lines = ["| client | version | " + " | ".join(trials) + " |", "|---" * (2 + len(trials)) + "|"]
+    """The page's part that a run writes: for each client, the trials that do not work, and why."""
+    lines = ["| Client | Version | Tells | Exceptions |", "|---|---|---|---|"]
     for client in everybody:
-        lines.append(f"| {client.name} | {client.about['version']} | " + " | ".join(cells[client.name, t] for t in trials) + " |")
-    lines += ["", "Not tested (`-`):", ""]
-    for client in everybody:
-        lines += [f"- {client.name}, {', '.join(ts)}: {why}" for why, ts in by_text((why, t) for t, why in client.reasons.items())]
+        row = {t: cells[client.name, t] for t in trials}
+        tells = "yes" if "works, tells" in row.values() else "no"
+        exceptions = by_text((client.reasons.get(t, cell), t) for t, cell in row.items() if not cell.startswith("works"))
+        text = "; ".join(f"{', '.join(ts)} ({why})" for why, ts in exceptions) or "none"
+        lines.append(f"| {client.name} | {client.about['version']} | {tells} | {text} |")
     return "\n".join(lines) + "\n"
 
 
