@@ -23,7 +23,27 @@ func differenceReason(id string) string {
 	return ""
 }
 
-// intendedDifferences are described in docs/reference/compatibility.md.
+// intendedDifferences are deliberate. Those that an application or a tool can notice are also in
+// docs/reference/compatibility.md.
+//
+// The comments of the handlers name further differences, and these remain (Kafka's behavior in parentheses):
+//
+//   - An uncompressed batch with offset deltas other than 0, 1, 2, ... is INVALID_RECORD (accepted).
+//   - A batch with kafka.KeepOffsetsTag may have no producer ID, needs AlterConfigs on the topic, and gets
+//     OFFSET_OUT_OF_RANGE unless the log ends at its base offset (the tag is ignored).
+//   - The last fetched epoch, which only followers send, is ignored (checked for divergence).
+//   - A Fetch without partitions gets no session (an empty one). One of an unknown or unauthorized partition
+//     closes its session (the partition is kept), and another user's session is FETCH_SESSION_ID_NOT_FOUND (served).
+//   - A duplicate item in a describe, find or delete request gets one result, at the first position (usually two).
+//   - Metadata for a topic with neither name nor ID is UNKNOWN_TOPIC_ID for that topic (UNKNOWN_SERVER_ERROR).
+//   - CreateTopics accepts __transaction_state and __share_group_state, as Kafka does before it needs them,
+//     but they stay empty.
+//   - A successful SCRAM change has a message if the user can also log in through the credentials file or the
+//     configuration. A restart after deleting a SCRAM credential keeps the others (they can be lost).
+//   - A pending member ID (KIP-394) lasts for the session timeout, but at most a minute (no such bound).
+//   - An empty protocol type or name in SyncGroup is ignored (compared with the group's).
+//   - InitProducerId with kafka.DeleteTransactionalIDTimeout needs Alter on the cluster (the timeout is rejected).
+//   - The broker name 01 or +1 in a config request is INVALID_REQUEST (it means broker 1).
 var intendedDifferences = []recordedDifference{
 	{"10.6-10", "there is no share coordinator"},
 	{"22.5-4 22.5-5 24.0-2 24.3-10 24.5-2 26.5-2", "markers precede the response, so there is no CONCURRENT_TRANSACTIONS"},

@@ -1,7 +1,23 @@
 package integration
 
 // kafkaModelDifferences lists the scenario steps in which the kafka quota model
-// deliberately differs from Apache Kafka. See docs/reference/compatibility.md.
+// deliberately differs from Apache Kafka. Those that users can notice are also in
+// docs/reference/compatibility.md.
+//
+// Quotas also differ in these ways, which the list does not cover:
+//
+//   - Of several errors in one entry, the first is reported: the entity, then each key and value. Kafka reports any.
+//   - Described entities are sorted by name, with defaults after names and addresses last. Their keys are sorted too.
+//   - A host name as an IP entity is stored with its address, so startup needs no DNS.
+//   - A limit that is removed and set again starts with a full bucket, and traffic before a client's first limit
+//     does not count. In Kafka, both can count.
+//   - A throttle of 0.5 ms remains as debt. Kafka announces it as 1 ms.
+//   - A mute for a mutation quota is reported as a mutation throttle, not as a request throttle.
+//   - A connection over its IP quota is delayed for up to 1 s, not up to one window. Such connections are closed
+//     by deadline, from a bounded queue. Kafka closes the latest first.
+//   - New connections in debt are held, so that reconnecting evades no throttle. That applies to Produce, to
+//     mutations that cannot be rejected, and to all requests under a request quota. Those held for a produce or
+//     mutation quota are released one by one, at the quota's rate.
 var kafkaModelDifferences = []difference{
 	{"acl-scram-describe-denied", []int{1, 2, 3}, "a top-level error has no per-user results"},
 	{"alter-component-order", []int{5}, "no entry of a duplicate entity is applied"},

@@ -114,7 +114,7 @@ func TestTransactionErrorsMatchKafka(t *testing.T) {
 	}
 }
 
-// txnErrorDifferences are described in docs/reference/compatibility.md.
+// txnErrorDifferences are deliberate. docs/reference/compatibility.md has the commit after a timeout.
 var txnErrorDifferences = map[string]struct{ kafka, kaasd string }{
 	// Kafka aborts the open transaction before it checks the epoch, which then matches.
 	"V0 ongoing newer-epoch": {"init=0", "init=47"},
