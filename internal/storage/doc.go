@@ -15,7 +15,8 @@
 //     fails instead if valid batches follow or if synced data is missing.
 //  6. A failed fsync takes the log offline until restart.
 //  7. On a full disk, appends fail and reads continue. Internal logs may use half
-//     of the disk reserve.
+//     of the disk reserve. Without any free space, a start and a small metadata change
+//     succeed only because they overwrite blocks that are already allocated.
 //  8. Log start offset <= last stable offset <= high watermark. The last stable
 //     offset passes a transaction only when its marker is committed.
 //  9. Compaction keeps each key's newest committed record at its offset, across

@@ -29,5 +29,5 @@
 // Reports carry cumulative counts, so they may be lost, repeated or late. A
 // broker that is silent for Timeout is removed. When a ledger does not know a
 // broker, it adopts the balance in the report. This rebuilds a budget after its
-// coordinator or its rate changes.
+// coordinator or its rate changes. The debts are then kept, less the overdraft.
 package ledger
