@@ -57,6 +57,7 @@ type Kafka struct {
 	Startup time.Duration // from starting the JVM to the first response
 
 	controller string   // host:port
+	launcher   []string // runs java; may be nil
 	args       []string // of java
 }
 
@@ -79,7 +80,13 @@ share.coordinator.state.topic.min.isr=1
 // ${listeners} stands for the default listeners.
 func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
 	t.Helper()
-	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir(), controller: FreeAddress()}
+	return LaunchKafka(t, nil, jvm, properties...)
+}
+
+// LaunchKafka is RunKafka with a command that runs the JVM, as Broker.Launcher runs kaasd.
+func LaunchKafka(t testing.TB, launcher, jvm []string, properties ...string) *Kafka {
+	t.Helper()
+	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir(), controller: FreeAddress(), launcher: launcher}
 	k.run(t, jvm, "PLAINTEXT://"+k.Address+",CONTROLLER://"+k.controller, "--standalone", properties)
 	return k
 }
@@ -124,7 +131,7 @@ func (k *Kafka) Start(overrides ...string) error {
 		args = append(args, "--override", property)
 	}
 	start := time.Now()
-	p, err := Start(serverCommand(nil, "java", args...))
+	p, err := Start(serverCommand(k.launcher, "java", args...))
 	if err != nil {
 		return err
 	}

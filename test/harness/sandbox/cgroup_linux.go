@@ -20,7 +20,7 @@ type cgroup struct {
 }
 
 // ownCgroups returns this process's cgroup in each mounted hierarchy.
-func ownCgroups(t *testing.T) []cgroup {
+func ownCgroups(t testing.TB) []cgroup {
 	memberships, err := os.ReadFile("/proc/self/cgroup")
 	must(t, err)
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
@@ -43,6 +43,20 @@ func ownCgroups(t *testing.T) []cgroup {
 		}
 	}
 	return groups
+}
+
+// OwnCgroup returns the directory of this process's cgroup for a controller, or "" if none is mounted.
+// A controller that no hierarchy of version 1 has can only be in that of version 2.
+func OwnCgroup(t testing.TB, controller string) (dir string, version2 bool) {
+	for _, g := range ownCgroups(t) {
+		if slices.Contains(strings.Split(g.controllers, ","), controller) {
+			return g.dir, false
+		}
+		if g.controllers == "" {
+			dir = g.dir
+		}
+	}
+	return dir, true
 }
 
 // createCgroups adds a child to each of this process's cgroups, until the test ends.
