@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs the checks that take too long for .ci/full, and prints the result of each part when it ends.
 # A part's output goes to dist/soak/PART.log. The exit status is 1 if any part failed.
-# A part that cannot have its sandbox or mount an image is reported as SKIP.
+# A part that cannot have its sandbox, create a cgroup or mount an image is reported as SKIP.
 #
 #   SUITES="race floods"   parts to run (default: all)
 #   SOAK=long              more seeds and faults, long fuzzing, and more parts
@@ -16,7 +16,7 @@ export ALL_CLIENTS=1
 # These mostly wait, so they share the machine. The longest come first.
 shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts differential docker systemd team-tools'
 # These need every core, or measure time.
-alone='kubelet power-cuts rates goodput tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
+alone='kubelet power-cuts rates goodput container tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
@@ -36,13 +36,13 @@ run_part() {
   tests) SOAK=$length go test -timeout 2h ./... ;;
   flakes) go run ./scripts/flakes -runs 300 ./... ;;
   race) SLOW=1 scripts/race.sh ;;
-  go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|differential|docker|goodput|kubelet|powercut|proxy|teamtools)$' | xargs)" ;;
+  go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|container|differential|docker|goodput|kubelet|powercut|proxy|teamtools)$' | xargs)" ;;
   goodput) e2e ./test/e2e/goodput -skip Impatient ;;
   power-cuts) e2e ./test/e2e/powercut ;;
   docker) e2e ./test/e2e/docker -run TestDocker ;;
   publish) e2e ./test/e2e/docker -run TestPublish ;;
   systemd) e2e ./test/e2e/docker -run TestSystemd ;;
-  differential | arm64 | kubelet | proxy) e2e "./test/e2e/$1" ;;
+  differential | arm64 | container | kubelet | proxy) e2e "./test/e2e/$1" ;;
   team-tools) e2e ./test/e2e/teamtools ;;
   hosts) e2e ./test/e2e/cluster -run SeparateHosts ;;
   cluster-faults) cluster_faults ;;
@@ -67,7 +67,7 @@ run_part() {
 report_part() {
   local start=$SECONDS result=PASS
   run_part "$1" >"$logs/$1.log" 2>&1 || result=FAIL
-  if [ $result = PASS ] && grep -Eq 'a sandbox needs root|allows no sandbox|image needs root|cannot mount an image' "$logs/$1.log"; then result=SKIP; fi
+  if [ $result = PASS ] && grep -Eq 'a sandbox needs root|allows no (sandbox|container)|image needs root|cannot mount an image' "$logs/$1.log"; then result=SKIP; fi
   echo "$result  $1 ($((SECONDS - start)) s)" | tee -a "$results"
   [ $result = PASS ] || echo "      see $logs/$1.log"
 }

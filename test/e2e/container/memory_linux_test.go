@@ -1,0 +1,186 @@
+//go:build e2e
+
+package container
+
+import (
+	"crypto/tls"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"kaasd/test/harness"
+	"kaasd/test/harness/container"
+	"kaasd/test/soak"
+)
+
+const (
+	mib         = 1 << 20
+	memoryLimit = 256 * mib
+	largeNode   = 64 // processors
+)
+
+// A deployment is "plain", "tls" or "cluster".
+type deployment string
+
+// memoryLoad is what the tenant Busy does to a broker in memoryLimit, beside the tenant Quiet.
+type memoryLoad struct {
+	name             string
+	connections      int
+	codec            string
+	records, padding int    // of a batch
+	recompress       string // the topic's compression.type
+	limits           string // of the pool
+	replay           bool   // the connections read slowly what a few producers have written
+
+	short deployment // in which "make e2e" runs the load, if any
+}
+
+// Each batch has 1 MB before compression.
+var compressedLoads = []memoryLoad{
+	{name: "zstd", connections: 100, codec: "zstd", records: 1000, padding: 950, short: "plain"},
+	{name: "lz4", connections: 100, codec: "lz4", records: 1000, padding: 950, short: "tls"},
+	{name: "zstd-java", connections: 100, codec: "zstd-java", records: 1000, padding: 950},
+	{name: "gzip", connections: 100, codec: "gzip", records: 1000, padding: 950},
+	{name: "snappy", connections: 100, codec: "snappy", records: 1000, padding: 950},
+	{name: "lz4-to-zstd", connections: 100, codec: "lz4", records: 1000, padding: 950, recompress: "zstd", short: "cluster"},
+	{name: "zstd-to-gzip", connections: 100, codec: "zstd", records: 1000, padding: 950, recompress: "gzip"},
+	{name: "zstd-to-none", connections: 100, codec: "zstd", records: 1000, padding: 950, recompress: "uncompressed"},
+	{name: "none-to-zstd", connections: 100, codec: "none", records: 1000, padding: 950, recompress: "zstd"},
+}
+
+// The requests have 450 or 900 kB.
+var socketLoads = []memoryLoad{
+	{name: "throttled", connections: 200, codec: "none", records: 450, padding: 925, limits: "produce: 2MiB", short: "tls"},
+	{name: "unlimited", connections: 300, codec: "none", records: 900, padding: 925, short: "plain"},
+	{name: "slow-readers", connections: 200, codec: "none", records: 900, padding: 925, replay: true},
+}
+
+func TestCompressedBatchesFitOnLargeNode(t *testing.T) {
+	forEach(t, compressedLoads, func(t *testing.T, load memoryLoad, d deployment) {
+		load.run(t, harness.Binary(t), d).checkServed(t)
+	})
+}
+
+func TestSocketsStayWithinTheirBudget(t *testing.T) {
+	forEach(t, socketLoads, func(t *testing.T, load memoryLoad, d deployment) {
+		got := load.run(t, harness.Binary(t), d)
+		got.checkServed(t)
+		if allowed := load.allowedSockets(t); got.PeakSockets > allowed {
+			t.Errorf("the sockets took %d MiB, want at most %d", got.PeakSockets/mib, allowed/mib)
+		}
+	})
+}
+
+// The other tests would prove nothing with loads that any broker passes.
+func TestLoadsOverwhelmRelease(t *testing.T) {
+	soak.Only(t)
+	released := harness.Release(t, harness.Releases["0.10.0"])
+	for _, load := range compressedLoads[:2] {
+		t.Run(load.name, func(t *testing.T) {
+			if load.run(t, released, "plain").Kills == 0 {
+				t.Error("0.10.0 was not killed")
+			}
+		})
+	}
+	for _, load := range socketLoads[:2] {
+		t.Run(load.name, func(t *testing.T) {
+			got := load.run(t, released, "plain")
+			if allowed := load.allowedSockets(t); got.Kills == 0 && got.PeakSockets <= allowed {
+				t.Errorf("the sockets of 0.10.0 took %d MiB, want more than %d", got.PeakSockets/mib, allowed/mib)
+			}
+		})
+	}
+}
+
+func forEach(t *testing.T, loads []memoryLoad, test func(*testing.T, memoryLoad, deployment)) {
+	for _, load := range loads {
+		for _, d := range []deployment{"plain", "tls", "cluster"} {
+			if soak.On || d == load.short {
+				t.Run(fmt.Sprint(load.name, "/", d), func(t *testing.T) { test(t, load, d) })
+			}
+		}
+	}
+}
+
+// allowedSockets returns a quarter of the limit, on top of the receive buffers with which the connections begin.
+func (load memoryLoad) allowedSockets(t *testing.T) int64 {
+	text, err := os.ReadFile("/proc/sys/net/ipv4/tcp_rmem")
+	harness.Must(t, err)
+	var lowest, initial int64
+	_, err = fmt.Sscan(string(text), &lowest, &initial)
+	harness.Must(t, err)
+	return memoryLimit/4 + int64(load.connections)*initial
+}
+
+// run starts a broker on a large node, and applies the load.
+func (load memoryLoad) run(t *testing.T, binary string, d deployment) outcome {
+	c := container.NewNode(t).Reserve().Add(container.Options{Memory: memoryLimit, Processors: largeNode})
+	flags := container.PoolFlags(t, load.limits)
+	if d == "cluster" {
+		cluster := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), flags...)
+		cluster.Binary = binary
+		node := cluster.AddNode()
+		node.Launcher = c.Launcher
+		harness.Must(t, cluster.Start())
+		return load.apply(t, c, node.Address, nil)
+	}
+	b := harness.NewBroker(binary, t.TempDir(), flags...)
+	b.Launcher = c.Launcher
+	var config *tls.Config
+	if d == "tls" {
+		config = container.UseTLS(t, b)
+	}
+	b.Run(t)
+	return load.apply(t, c, b.Address, config)
+}
+
+type outcome struct {
+	container.Stats
+	results map[string]container.Result
+}
+
+func (load memoryLoad) apply(t *testing.T, c *container.Container, address string, config *tls.Config) outcome {
+	busy := container.Clients{ID: container.Busy, Batch: container.Batch(t, load.codec, load.records, load.padding)}
+	if load.recompress != "" {
+		busy.Configs = map[string]string{"compression.type": load.recompress}
+	}
+	if load.replay {
+		busy.Connections = 8
+		writers := container.StartLoad(t, address, config, busy)
+		writers.Measure(time.Second)
+		writers.Stop()
+		busy.FetchBytes = 8 * mib
+		busy.Pause = time.Second
+	}
+	busy.Connections = load.connections
+
+	running := container.StartLoad(t, address, config, container.QuietProducer(t), busy)
+	got := outcome{results: running.Measure(5 * time.Second)}
+	got.Stats = c.Stats()
+	running.Stop()
+	t.Log(got)
+	return got
+}
+
+func (o outcome) String() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%d kills, %d MiB resident, %d MiB in sockets; ", o.Kills, o.PeakResident/mib, o.PeakSockets/mib)
+	busy := o.results[container.Busy]
+	fmt.Fprintf(&text, "busy: %.0f requests/s, %.1f MB/s; ", busy.Requests, busy.Bytes/1e6)
+	fmt.Fprintf(&text, "quiet: p99 %v", o.results[container.Quiet].Wait(0.99).Round(100*time.Microsecond))
+	return text.String()
+}
+
+func (o outcome) checkServed(t *testing.T) {
+	t.Helper()
+	if o.Kills > 0 {
+		t.Fatalf("the kernel killed the broker for lack of memory")
+	}
+	for id, r := range o.results {
+		if r.Err != nil || r.Requests == 0 {
+			t.Errorf("%s got %.0f responses/s and the error %v, want responses and no error", id, r.Requests, r.Err)
+		}
+	}
+}
