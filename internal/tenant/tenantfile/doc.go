@@ -13,6 +13,18 @@
 //     users with. One that is pending holds up no other. The exception is what takes access
 //     away, and a higher or removed total retention. Those are applied at once.
 //  4. A version of the file that cannot be read changes nothing.
+//  5. The file lifts no restriction or protection that it has not declared. It removes an import
+//     that a team has added only with "imports: []".
+//  6. It gives a topic's name no other meaning for a user whose rules name that topic. If it opens
+//     a tenant's data other than to a member or an import that it declares, the broker warns.
+//  7. Whether this file or the credentials file arrives first, an entry has the same result or is
+//     pending. What a file or the settings declare therefore counts as no takeover.
+//
+// docs/reference/tenants.md#what-the-file-cannot-prevent has the exceptions.
+//
+// For example, one edit removes the user intern from a tenant and adds the user billing, which
+// leaves the entry pending. intern must not keep its access meanwhile, so it is removed at once.
+// billing stays an outsider, and the reason names the tenants whose data it can reach.
 //
 // # In a cluster
 //
