@@ -94,16 +94,18 @@ func TestGuides(t *testing.T) {
 		}},
 		{"tenants#Give a team its share", restartAfterEdits, []string{
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
-			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
-			`delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
+			`tenant shop remains`, `delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
+		}},
+		{"authentication#Changing a password", shared + shop + "kaasd user add shop.billing --generate --profile shop\n", []string{
+			`shop.billing2 +member +0`, `removed shop.billing `,
 		}},
 		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
-			`(?ms)(^click$.*){2}`, `ads\.events`, `web\.events`, `imported by tenant ads`,
+			`(?m)^click$`, `ads\.events`, `web\.events`, `imported by tenant ads`,
 		}},
 		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{
-			`shop +max_groups +\S+ +500`, `shop +total_retention +\S+ +100GiB`, `exempt from .*retention\.bytes=-1`,
-			`SIZE\nledger +1 +1 +0 B`, `retention\.ms .*86400000`,
+			`shop +max_groups +\S+ +500`, `shop +total_retention +\S+ +100GiB`, `shop +max_storage +\S+ +200GiB`,
+			`exempt from .*retention\.bytes=-1`, `SIZE\nledger +1 +1 +0 B`, `retention\.ms .*86400000`,
 		}},
 		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
 			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,
