@@ -134,7 +134,8 @@ func TestGuides(t *testing.T) {
 	}
 }
 
-// TestQuotaTutorialOutput in cmd/kaasd checks the page's other steps.
+// Kafka's tool must set the same quotas as the page's kaasd commands, which TestQuotaTutorialOutput
+// in cmd/kaasd runs. They must outlast a restart, and throttle Kafka's load generator.
 func TestQuotaTutorialWithKafkasTools(t *testing.T) {
 	t.Parallel()
 	page := readGuide(t, "quotas#Quotas for a team, step by step")
@@ -148,14 +149,25 @@ func TestQuotaTutorialWithKafkasTools(t *testing.T) {
 		return text
 	}
 	// With small batches, a producer on a busy machine is too slow to use up the burst.
+	const loadgen = `cat >alice.properties <<END
+security.protocol=SASL_PLAINTEXT
+sasl.mechanism=SCRAM-SHA-512
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+  username="alice" password="$(cat alice.password)";
+END
+kafka-producer-perf-test.sh --topic orders --num-records 16384 --record-size 1024 --throughput -1 \
+  --producer.config alice.properties \
+  --producer-props bootstrap.servers=localhost:9095 client.id=loadgen batch.size=524288 linger.ms=1000
+`
+	restart := find(`^\$ (kaasd start .*\n)`)
 	script := realKafkaTools + "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n" +
 		find(`^\$ ((\(umask|kaasd user add|kaasd start) .*\n)`) + find("^(kafka-configs.sh [^`]*)") +
-		find(`^\$ (kaasd start .*\n)\$`) + "kaasd quota describe\n" +
-		find("^(cat >alice.properties [^`]*)\n") + " batch.size=524288 linger.ms=1000\n" +
+		restart + find(`^\$ (kaasd quota resolve .*\n)`) + "kaasd quota describe\n" + loadgen +
 		"kaasd quota top --once\ncurl -s localhost:9404/metrics | grep kaasd_quota_entity\n"
 	runGuide(t, script,
-		`(?s)default config for users.*for user bob.*for user alice.*default config for ips.*for ip 10\.0\.0\.7`,
-		regexp.QuoteMeta(find(`^\$ kaasd quota describe\n([^$]*)`)),
+		`(?s)default config for users.*for user alice.*default config for ips`,
+		regexp.QuoteMeta(find("^\\$ kaasd quota resolve .*\n([^`]*)")),
+		`(?m)^ip-default( +-){4} +50/s$`,
 		`(?m)^produce +alice +loadgen +- +1 MiB/s `,
 		// The 6 MiB beyond the burst take six seconds, less one for the last request.
 		`(?m)^16384 records sent.*\(([0-2]\.\d\d|3\.[01]\d|3\.20) MB/sec\)`,
