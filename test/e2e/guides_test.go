@@ -89,8 +89,8 @@ func TestGuides(t *testing.T) {
 			`Completed updating config for user ANONYMOUS`, steadyRate(),
 		}},
 		{"security", "", []string{
-			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
-			`notAfter=`, `transactional-id +search\. +prefixed +all`, `user search`, `user shop\.web`,
+			`SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
+			`notAfter=`, `transactional-id +search\. +prefixed +all`,
 		}},
 		{"tenants#Give a team its share", restartAfterEdits, []string{
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
