@@ -1,7 +1,17 @@
 #!/bin/bash
 # Pushes a release to a container registry: three images for amd64 and arm64, and then the Helm
 # chart. The chart marks the version as published, so a run that failed earlier can be repeated.
-# It needs docker, crane and helm, which all use the login of "docker login".
+# It needs docker, crane and helm, which all use the login of "docker login". The compat image
+# runs programs of the other architecture while it builds, so it also needs an emulator, such as
+# Debian's qemu-user-static. The script has run only against a local registry.
+#
+# For version 1.2.3, each image gets the tags 1.2.3, 1.2.3-amd64 and 1.2.3-arm64, and the chart 1.2.3.
+# "latest" moves only to the highest stable version in the registry. Once the chart exists, its
+# version is refused, so give a changed build its own, such as VERSION=1.2.3-acme.1.
+#
+# On Quay and ECR, first create the repositories kaasd, kaasd-sync, kaasd-compat and charts/kaasd.
+# Docker Hub has no paths of three levels, so give the chart another namespace there, as in
+# CHART_REGISTRY=docker.io/acmecharts. Keep that the same in every run.
 #
 #   REGISTRY=HOST/PATH   receives the images kaasd, kaasd-sync and kaasd-compat
 #   CHART_REGISTRY       receives the chart, which is named kaasd too; default: REGISTRY/charts
