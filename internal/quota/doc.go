@@ -49,6 +49,7 @@
 // A produce calls JoinTopic and ChargeTopic per topic, and then Charge and Work. A
 // shared limit in debt throttles a connection only for what it takes beyond an equal
 // part; see equal_part.go. Lookups by time have balances of their own; see search.go.
+// Dead letters have a part of each limit; see letters.go.
 //
 // # Cluster scope
 //

@@ -15,6 +15,9 @@ import (
 // The rate holds because the parts add up to less than it: n connections get 1/(n+1) each.
 // A connection counts for longer than its credit lasts, so pausing or reconnecting gains
 // nothing. Fetches have slots and a rule for quiet ones instead; see package bucket.
+//
+// Dead letters have a quarter of the rate, and with it the parts would add up to more than the whole.
+// So no part fills during the time that pays for the letters which did not wait for the debt.
 const (
 	// equalPartCredit is how much of its part a connection may use at once.
 	equalPartCredit = bucket.Second
@@ -29,14 +32,16 @@ const (
 
 // equalParts tracks the connections that have recently met a bucket in debt.
 type equalParts struct {
-	mu    sync.Mutex
-	parts map[uint64]equalPart // by Client.id
+	mu      sync.Mutex
+	parts   map[uint64]equalPart // by Client.id
+	letters int64                // ticks: the cost of all letters that did not wait for the debt
 }
 
 // equalPart is the balance of one connection. Its times are in ticks.
 type equalPart struct {
-	zeroAt int64 // as in a bucket
-	usedAt int64
+	zeroAt  int64 // as in a bucket
+	usedAt  int64
+	letters int64 // equalParts.letters at usedAt
 }
 
 // shorten charges n units to a connection's part of the bucket that caused t, and returns
@@ -54,7 +59,7 @@ func (p *equalParts) shorten(t bucket.Throttle, conn uint64, n int, now int64) b
 	}
 	owed := -equalPartCredit
 	if known {
-		owed = max(owed, part.zeroAt-now)
+		owed = max(owed, part.zeroAt+(p.letters-part.letters)-now)
 	}
 	owed = min(owed+t.Source().Cost(n, connections+1), t.Wait())
 	if t.Wait() <= shortDebt {
@@ -62,6 +67,17 @@ func (p *equalParts) shorten(t bucket.Throttle, conn uint64, n int, now int64) b
 	}
 	p.set(conn, equalPart{zeroAt: now + owed, usedAt: now})
 	return t.AtMost(owed)
+}
+
+// shortenLetters is shorten for n units of dead letters.
+func (p *equalParts) shortenLetters(t bucket.Throttle, n int) bucket.Throttle {
+	short := t.ForLetters(n)
+	if short.Wait() < t.Wait() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.letters += t.Source().Cost(n, 1)
+	}
+	return short
 }
 
 // admit reports whether the credit of a new connection's part covers n units. If so, the
@@ -82,6 +98,7 @@ func (p *equalParts) set(conn uint64, part equalPart) {
 	if p.parts == nil {
 		p.parts = map[uint64]equalPart{}
 	}
+	part.letters = p.letters
 	p.parts[conn] = part
 }
 

@@ -86,19 +86,25 @@ func (l *sharedLimit) String() string {
 func (l *sharedLimit) isLimited() bool  { return l.bucket.IsLimited() }
 func (l *sharedLimit) isEnforced() bool { return l.isLimited() && !l.observe.Load() }
 
-// chargeUpTo takes n units for a connection, without raising the debt above maxDebt ticks.
+// chargeUpTo is charge for a connection, which it spares if that is light.
+func (l *sharedLimit) chargeUpTo(conn uint64, n int, maxDebt, now int64) (t bucket.Throttle, excess int) {
+	t, excess = l.charge(n, maxDebt, now)
+	if t.Muted() && l.sparesLightConnections() {
+		t = l.parts.shorten(t, conn, n, now)
+	}
+	return t, excess
+}
+
+// charge takes n units, without raising the debt above maxDebt ticks.
 // In observe mode it returns the units that the balance does not cover instead of a
 // throttle.
-func (l *sharedLimit) chargeUpTo(conn uint64, n int, maxDebt, now int64) (t bucket.Throttle, excess int) {
+func (l *sharedLimit) charge(n int, maxDebt, now int64) (t bucket.Throttle, excess int) {
 	switch {
 	case !l.isLimited():
 	case l.observe.Load():
 		excess = l.bucket.Drain(n, now)
 	default:
 		t = l.bucket.ChargeUpTo(n, maxDebt, now)
-	}
-	if t.Muted() && l.sparesLightConnections() {
-		t = l.parts.shorten(t, conn, n, now)
 	}
 	l.count(n, excess)
 	return t, excess

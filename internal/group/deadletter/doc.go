@@ -9,7 +9,7 @@
 //  1. A failed record waits in its share.Group, which holds only its offset, count and cause.
 //  2. The coordinator's Queue sends the waiting offsets of a partition to the target's leader, outside
 //     the group's lock. A partition has one such attempt at a time.
-//  3. There the request waits for its producer, which waits for rate limits as a connection would.
+//  3. There the request waits for its producer, which waits for rate limits; see quota.Client.ChargeLetters.
 //     After a second it returns without letters, so that the coordinator sees a reset or a new config.
 //  4. If the group wants copies, the producer takes a slot in its tenant's turn, and gets about 1 MiB of
 //     records from the source's leader.

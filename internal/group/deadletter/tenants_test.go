@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/group/share"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/tenant"
 )
 
@@ -81,6 +82,33 @@ func TestLettersKeepToRateLimits(t *testing.T) {
 					n.t.Errorf("got %d letters, want %d", got, 2*jobs)
 				}
 				n.wantLogs()
+			})
+		})
+	}
+}
+
+func TestLettersDoNotWaitForABackfill(t *testing.T) {
+	for name, limit := range map[string]func(*node){
+		"tenant":        func(n *node) { n.setTenant("shop", "users=alice", "produce=1MiB") },
+		"topic rule":    func(n *node) { n.setPolicy("topics: [{name: shop.*, produce: 1MiB}]") },
+		"owner's quota": func(n *node) { n.setPolicy("quotas: [{user: alice, produce: 1MiB}]") },
+		"broker total":  func(n *node) { n.setPolicy("broker: {produce: 1MiB}") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(n *node) {
+				limit(n)
+				n.setGroup("shop.g", targetIs+"shop.dlq")
+				for range 40 {
+					c := n.Quotas.Client(alice.User, "backfill")
+					defer c.Close()
+					c.ChargeTopic("shop.history", 1<<20, time.Now())
+					c.Charge(model.Produce, 1<<20, time.Now())
+				}
+				for range 6 { // a tenth of a second each
+					n.reject(kilobytes(100)...)
+				}
+				sleep(400 * time.Millisecond)
+				n.want(state{written: 600})
 			})
 		})
 	}
