@@ -28,6 +28,7 @@ type group struct {
 	owner          tenant.Owner
 	ownerUnsaved   bool              // the log needs owner
 	holding        *tenant.Holding   // nil during replay
+	idleBytes      int64             // its part of maxIdleBytes; if not 0, holding is empty
 	rejection      *tenant.Rejection // of the current request
 	requester      tenant.Owner      // likewise; zero unless it has called claim
 	removed        bool              // no longer in shard.groups

@@ -31,7 +31,7 @@ func recountMembers(g *group) int64 {
 // recountOffsets computes a group's share of the offset account from scratch.
 func recountOffsets(g *group) (bytes int64) {
 	topics := g.offsets.topics()
-	if len(topics) == 0 && !g.established() {
+	if g.idle() || len(topics) == 0 && !g.established() {
 		return 0
 	}
 	bytes = groupOverhead + int64(len(g.name))
@@ -56,7 +56,7 @@ type simulation struct {
 }
 
 // limits are low enough that some requests are rejected.
-var limits = [numAccounts]int64{40_000, 16_000}
+var limits = [numAccounts]int64{40_000, 14_000}
 
 func (sim *simulation) open(c *Coordinator) {
 	sim.c, sim.used = c, usage(c)

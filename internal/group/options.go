@@ -1,6 +1,7 @@
 package group
 
 import (
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -71,11 +72,13 @@ type Options struct {
 	Metrics     *Metrics       // nil exports nothing
 
 	offsetsTopic *metadata.Topic // set by NewShards
+	idleBytes    *atomic.Int64   // of the idle groups of all shards; set by DefaultOptions
 }
 
 // DefaultOptions returns Kafka's defaults and a new Ledger with default budgets.
 func DefaultOptions() Options {
 	o := Options{SnapshotSlack: 4 << 20, Lease: coordinator.Permanent{}, Tenants: tenant.New(zap.NewNop())}
+	o.idleBytes = new(atomic.Int64)
 	SetBudgets(o.Tenants, limit.NewBudgets(0))
 	o.Apply(metadata.DefaultBrokerSettings().Groups)
 	return o

@@ -29,6 +29,7 @@ func (c *Coordinator) load(ctx context.Context) error {
 	}
 	for _, g := range s.all() {
 		g.storedInUse = g.members.InUse()
+		s.setIdleBytes(g, g.idleSize()) // stored state always loads
 		s.reconcile(now, g)
 	}
 	c.shard.Store(s)

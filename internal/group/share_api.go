@@ -33,7 +33,7 @@ func (s *shard) shareEnv(g *group, request string, env *epoch.Env) *share.Env {
 	return &share.Env{
 		Env:            env,
 		ReserveState:   func(bytes int64) bool { return s.reserve(g, tenant.Offsets, request, bytes) },
-		ReserveSession: func() bool { return s.reserve(g, tenant.ShareSessions, request, 1) },
+		ReserveSession: func() bool { return s.count(g, request) && s.reserve(g, tenant.ShareSessions, request, 1) },
 	}
 }
 
