@@ -265,6 +265,29 @@ func TestShutdownCompletesPendingJoin(t *testing.T) {
 	}
 }
 
+func TestOnlyAJoinWithoutRoomIsDelayed(t *testing.T) {
+	t.Parallel()
+	policy := t.TempDir() + "/policy.yaml"
+	replaceFile(t, policy, "version: 1\npools: [{name: p, users: [ANONYMOUS], max_groups: 1}]")
+	b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.Quota.PolicyFile = policy })
+	p := dial(t, b.Plain)
+	join := func(group string) (kafka.Code, time.Duration) {
+		start := time.Now()
+		resp := call[message.JoinGroupResponse](p, 4, &message.JoinGroupRequest{
+			GroupID: group, SessionTimeoutMs: longestSessionMs, RebalanceTimeoutMs: 30000,
+			ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range"}},
+		})
+		return resp.ErrorCode, time.Since(start)
+	}
+	eventually(t, "a first join returns within a second", func() bool {
+		code, took := join("g")
+		return code == kafka.MemberIDRequired && took < time.Second
+	})
+	if code, took := join("other"); code != kafka.GroupMaxSizeReached || took < time.Second {
+		t.Errorf("got %v after %v, want GROUP_MAX_SIZE_REACHED after a second", code, took)
+	}
+}
+
 // Member metadata and offsets each have a budget, derived from memory.limit, that all
 // groups share.
 func TestGroupMemoryBudgets(t *testing.T) {
