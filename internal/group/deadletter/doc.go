@@ -13,7 +13,8 @@
 //     After a second it returns without letters, so that the coordinator sees a reset or a new config.
 //  4. If the group wants copies, the producer takes a slot in its tenant's turn, and gets about 1 MiB of
 //     records from the source's leader.
-//  5. The producer checks the route, appends the letters and charges them.
+//  5. The producer checks the route, appends the letters and charges them. Copies are compressed as
+//     their source batches were.
 //  6. The request waits until they are durable, while the producer serves the next.
 //  7. The Queue finishes the records.
 //

@@ -3,6 +3,7 @@ package deadletter_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -215,7 +216,19 @@ func (n *node) produce(topic string, values ...string) {
 	n.append(topic, b)
 }
 
-func kilobytes(count int) []string { return slices.Repeat([]string{strings.Repeat("x", 1000)}, count) }
+// noise returns a value that no codec shrinks.
+func noise(seed, size int) string {
+	value := make([]byte, size)
+	must(rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(value))
+	return string(value)
+}
+
+func kilobytes(count int) (values []string) {
+	for i := range count {
+		values = append(values, noise(i, 1000))
+	}
+	return values
+}
 
 // acknowledge makes alice acquire all that she can, acknowledge it and close her session.
 func (n *node) acknowledge(name, topic string, ack int8) {
@@ -250,13 +263,22 @@ func sleep(d time.Duration) {
 	synctest.Wait()
 }
 
-func (n *node) records(topic string) (all []record.Record) {
-	for log := n.log(topic); int64(len(all)) < log.Offsets().End; {
-		slice := must(log.Read(n.t.Context(), storage.Read{Offset: int64(len(all)), AtLeast1: true}))
+func (n *node) batches(topic string) (all []record.Batch) {
+	log := n.log(topic)
+	for offset := int64(0); offset < log.Offsets().End; {
+		slice := must(log.Read(n.t.Context(), storage.Read{Offset: offset, AtLeast1: true}))
 		var batch strings.Builder
 		must(slice.Records.WriteTo(&batch))
 		slice.Records.Release()
-		for r, err := range record.Batch(batch.String()).Records() {
+		all = append(all, record.Batch(batch.String()))
+		offset = slice.Next
+	}
+	return all
+}
+
+func (n *node) records(topic string) (all []record.Record) {
+	for _, b := range n.batches(topic) {
+		for r, err := range b.Records() {
 			all = append(all, must(r, err))
 		}
 	}

@@ -38,7 +38,7 @@ func TestEachLetterHasItsOwnRecordOnce(t *testing.T) {
 			value := fmt.Sprintf("%010d", i)
 			switch i % 100 {
 			case 7: // fits only without the six headers
-				values = append(values, strings.Repeat("x", 1900))
+				values = append(values, noise(i, 1950))
 				value = "null"
 			case 99:
 				values = append(values, strings.Repeat("x", 3000))
@@ -46,7 +46,7 @@ func TestEachLetterHasItsOwnRecordOnce(t *testing.T) {
 				n.produce("shop.jobs", values...)
 				values = nil
 			default:
-				values = append(values, value+strings.Repeat("x", i%1000))
+				values = append(values, value+noise(i, i%1000))
 			}
 			want = append(want, fmt.Sprint("shop.g shop.jobs ", i, " ", value))
 		}

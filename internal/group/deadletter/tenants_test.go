@@ -158,9 +158,9 @@ func TestFullTeamStillDrainsItsQueue(t *testing.T) {
 
 func TestLettersFillAStorageLimitBeforeAnyIsDropped(t *testing.T) {
 	run(t, func(n *node) {
-		n.setTenant("shop", "max_storage=1MiB")
+		n.setTenant("shop", "max_storage=4MiB")
 		n.reject(kilobytes(3000)...)
-		free := 1<<20 - n.Tenants.Total(tenant.Storage)
+		free := 4<<20 - n.Tenants.Total(tenant.Storage)
 		if free < 0 || free > 1300 {
 			n.t.Errorf("got %d free bytes, want less than a letter", free)
 		}
