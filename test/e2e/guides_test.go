@@ -94,10 +94,10 @@ func TestGuides(t *testing.T) {
 		}},
 		{"tenants#Give a team its share", restartAfterEdits, []string{
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
-			`tenant shop remains`, `delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
+			`removed shop from`, `delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
 		{"authentication#Changing a password", shared + shop + "kaasd user add shop.billing --generate --profile shop\n", []string{
-			`shop.billing2 +member +0`, `removed shop.billing `,
+			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
 		}},
 		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
 			`(?m)^click$`, `ads\.events`, `web\.events`, `imported by tenant ads`,
