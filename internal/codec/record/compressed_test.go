@@ -37,7 +37,7 @@ func recompressTo(c Codec) Limits {
 	return l
 }
 
-func writeAndClose(t *testing.T, w io.WriteCloser, raw []byte) {
+func writeAndClose(t testing.TB, w io.WriteCloser, raw []byte) {
 	t.Helper()
 	_, err := w.Write(raw)
 	if err := errors.Join(err, w.Close()); err != nil {
@@ -128,7 +128,7 @@ func malformedBatches(t *testing.T) map[string]Batch {
 	return all
 }
 
-func lz4Frame(t *testing.T, raw []byte, options ...lz4.Option) []byte {
+func lz4Frame(t testing.TB, raw []byte, options ...lz4.Option) []byte {
 	var out bytes.Buffer
 	w := lz4.NewWriter(&out)
 	if err := w.Apply(options...); err != nil {

@@ -9,14 +9,12 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
 
 	"kaasd/internal/codec/inflate"
 )
 
 const (
-	// chunkSize is the LZ4 block size of Kafka's clients. The LZ4 reader
-	// decodes straight into a buffer of that size.
+	// chunkSize is how much is read from a stream at once.
 	chunkSize = 64 << 10
 	// yieldBytes is how much a decoder produces before other goroutines run.
 	yieldBytes = 256 << 10
@@ -37,13 +35,12 @@ func (e *decompressError) Unwrap() error { return e.cause }
 // state of each codec on first use and keeps it for later inputs.
 type decoder struct {
 	maxOutput int // decompressed bytes per input
-	maxWindow int // decompressed bytes held at once: a zstd window or a snappy block
+	maxWindow int // decompressed bytes held at once: a zstd window, or a snappy or LZ4 block
 
 	input
 	buf        []byte
 	gzip       gzip.Reader
 	inflate    inflate.Decoder
-	lz4        *lz4.Reader
 	zstd       *zstd.Decoder
 	zstdBuffer *zstd.Decoder // see openZstd
 }
@@ -56,9 +53,10 @@ type input struct {
 	src     bytes.Reader
 	stream  io.Reader // gzip, LZ4 or zstd reader over src
 	blocks  []byte    // remaining xerial snappy blocks
-	pending []byte    // decompressed and not yet returned
-	output  int       // bytes returned
-	err     error     // returned after pending
+	lz4     lz4Blocks
+	pending []byte // decompressed and not yet returned
+	output  int    // bytes returned
+	err     error  // returned after pending
 }
 
 // Decompress returns the decompressed form of src, or an error if that exceeds
@@ -147,6 +145,8 @@ func (d *decoder) read() ([]byte, error) {
 		return buf[:n], err
 	case len(d.blocks) > 0:
 		return d.nextSnappyBlock()
+	case len(d.lz4.rest) > 0:
+		return d.nextLZ4Block()
 	}
 	return nil, io.EOF
 }
