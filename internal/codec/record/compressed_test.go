@@ -56,11 +56,9 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-var initialProcs = runtime.GOMAXPROCS(0)
-
 func checkSlotsReleased(t *testing.T) {
 	t.Helper()
-	if pooledSlots.Free() != initialProcs || oversizedSlot.Free() != 1 {
+	if pooledSlots.Free() != pooledDecoders() || oversizedSlot.Free() != 1 {
 		t.Fatal("a decoder slot was not released")
 	}
 }
