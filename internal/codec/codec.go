@@ -48,7 +48,7 @@ func EncodeResponseChunked(correlationID int32, version int16, flexible, headerF
 // encodeFrame encodes a response. Beyond threshold bytes it only measures the size and
 // leaves encoding to Frame.WriteTo. A threshold of 0 disables chunking.
 func encodeFrame(resp response, threshold int) (*Frame, error) {
-	f := frames.Get().(*Frame)
+	f := frames.Get()
 	c := newCursor(encoding, 0, false)
 	defer c.free()
 	c.buf, c.parts, c.chunks = f.head[:0], f.parts[:0], chunkState{limit: threshold}

@@ -2,7 +2,8 @@ package codec
 
 import (
 	"io"
-	"sync"
+
+	"kaasd/internal/limit"
 )
 
 // maxPooled is the largest buffer returned to the pool, in bytes.
@@ -25,7 +26,7 @@ type part struct {
 	source RecordSource
 }
 
-var frames = sync.Pool{New: func() any { return new(Frame) }}
+var frames limit.FreeList[Frame]
 
 // Size returns the number of bytes WriteTo writes.
 func (f *Frame) Size() int { return f.size }

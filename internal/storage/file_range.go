@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+
+	"kaasd/internal/limit"
 )
 
 // MinSendfileBytes is the smallest range sent with sendfile. Copying a smaller one into
@@ -51,7 +52,7 @@ func (r FileRange) WriteTo(w io.Writer) (int64, error) {
 	return n, err
 }
 
-var copyBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
+var copyBuffers limit.FreeList[[64 << 10]byte]
 
 func (r FileRange) copy(w io.Writer) (written int64, err error) {
 	var buf []byte
@@ -59,7 +60,7 @@ func (r FileRange) copy(w io.Writer) (written int64, err error) {
 		buf = r.Buffers.Get()
 		defer r.Buffers.Put(buf)
 	} else {
-		array := copyBuffers.Get().(*[64 << 10]byte)
+		array := copyBuffers.Get()
 		defer copyBuffers.Put(array)
 		buf = array[:]
 	}

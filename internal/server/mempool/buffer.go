@@ -3,6 +3,8 @@ package mempool
 import (
 	"math/bits"
 	"sync"
+
+	"kaasd/internal/limit"
 )
 
 const (
@@ -20,8 +22,12 @@ type Buffer struct {
 	blocks blockSet
 }
 
-// buffers has one pool per power of two from MinBuffer to maxPooled.
-var buffers [9]sync.Pool
+// There is one size class for each power of two from MinBuffer to maxPooled. Nearly every request takes
+// a buffer of the first few, so those avoid a shared lock.
+var (
+	smallBuffers [4]sync.Pool
+	largeBuffers [5]limit.FreeList[Buffer]
+)
 
 func sizeClass(n int) int { return bits.Len(uint(max(n, 1)-1) / MinBuffer) }
 
@@ -35,8 +41,13 @@ func capacity(n int) int {
 
 // NewBuffer returns a buffer of at least n bytes with undefined content.
 func NewBuffer(n int) *Buffer {
-	if n <= maxPooled {
-		if b, ok := buffers[sizeClass(n)].Get().(*Buffer); ok {
+	switch class := sizeClass(n); {
+	case class < len(smallBuffers):
+		if b, ok := smallBuffers[class].Get().(*Buffer); ok {
+			return b
+		}
+	case n <= maxPooled:
+		if b := largeBuffers[class-len(smallBuffers)].Get(); b.Bytes != nil {
 			return b
 		}
 	}
@@ -49,8 +60,10 @@ func (b *Buffer) Free() {
 	case b == nil:
 	case b.arena != nil:
 		b.arena.free(b.blocks)
+	case sizeClass(len(b.Bytes)) < len(smallBuffers):
+		smallBuffers[sizeClass(len(b.Bytes))].Put(b)
 	case len(b.Bytes) <= maxPooled:
-		buffers[sizeClass(len(b.Bytes))].Put(b)
+		largeBuffers[sizeClass(len(b.Bytes))-len(smallBuffers)].Put(b)
 	}
 }
 

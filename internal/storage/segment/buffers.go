@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/limit"
 )
 
 const (
@@ -12,7 +14,7 @@ const (
 )
 
 var (
-	largeBuffers = sync.Pool{New: func() any { return new([largeBufferSize]byte) }}
+	largeBuffers limit.FreeList[[largeBufferSize]byte]
 	smallBuffers = sync.Pool{New: func() any { return new([smallBufferSize]byte) }}
 )
 
@@ -25,7 +27,7 @@ func newBufferPool(budget int64) *bufferPool { return &bufferPool{semaphore.NewW
 
 func (p *bufferPool) Get() []byte {
 	if p.budget.TryAcquire(largeBufferSize) {
-		return largeBuffers.Get().(*[largeBufferSize]byte)[:]
+		return largeBuffers.Get()[:]
 	}
 	return smallBuffers.Get().(*[smallBufferSize]byte)[:]
 }

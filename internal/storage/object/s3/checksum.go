@@ -40,7 +40,7 @@ func (a *algorithm) sum(content io.ReaderAt, size int64) (string, error) {
 	if known, ok := content.(object.Checksummer); ok && a == crc32cAlgorithm {
 		return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, uint32(known.Checksum()))), nil
 	}
-	buf := writeBuffers.Get().(*[writeBytes]byte)
+	buf := writeBuffers.Get()
 	defer writeBuffers.Put(buf)
 	h := a.newHash()
 	n, err := io.CopyBuffer(h, io.NewSectionReader(content, 0, size), buf[:])

@@ -5,8 +5,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"sync"
 	"time"
+
+	"kaasd/internal/limit"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 	suspectAfter = 500 * time.Millisecond
 )
 
-var writeBuffers = sync.Pool{New: func() any { return new([writeBytes]byte) }}
+var writeBuffers limit.FreeList[[writeBytes]byte]
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
@@ -58,7 +59,7 @@ func (b *Bucket) observeWait(wait time.Duration) {
 type bulkConn struct{ net.Conn }
 
 func (c bulkConn) ReadFrom(r io.Reader) (int64, error) {
-	buf := writeBuffers.Get().(*[writeBytes]byte)
+	buf := writeBuffers.Get()
 	defer writeBuffers.Put(buf)
 	return io.CopyBuffer(struct{ io.Writer }{c.Conn}, r, buf[:]) // hides the connection's own ReadFrom
 }

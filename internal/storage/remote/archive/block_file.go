@@ -3,17 +3,17 @@ package archive
 import (
 	"fmt"
 	"sort"
-	"sync"
 	"unsafe"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/limit"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
 const markInterval = 32 << 10
 
-var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
+var buffers limit.FreeList[[bufferBytes]byte]
 
 // blockFile is the verified local copy of a block. It is open only while it is read.
 type blockFile struct {
@@ -63,7 +63,7 @@ func (f *blockFile) find(file vfs.File, beyond func(boundary) bool) (start, end 
 		return f.end, f.end, nil
 	}
 	mark := f.marks[sort.Search(len(f.marks)-1, func(i int) bool { return beyond(f.marks[i+1]) })]
-	buf := buffers.Get().(*[bufferBytes]byte)
+	buf := buffers.Get()
 	defer buffers.Put(buf)
 	window := buf[:min(markInterval+record.HeaderSize, f.end.pos-mark.pos)]
 	if n, err := file.ReadAt(window, mark.pos); n < len(window) {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/limit"
 )
 
 const bufferBytes = 128 << 10
@@ -18,7 +18,9 @@ type scanner struct {
 	large []byte // for batches above bufferBytes
 }
 
-var scanners = sync.Pool{New: func() any { return &scanner{Reader: bufio.NewReaderSize(nil, bufferBytes)} }}
+var scanners = limit.FreeList[scanner]{New: func() *scanner {
+	return &scanner{Reader: bufio.NewReaderSize(nil, bufferBytes)}
+}}
 
 // scanBatches verifies and visits each batch in the first size bytes of r. A batch is
 // valid only during the call.
@@ -48,7 +50,7 @@ func scanHeaders(r io.Reader, size int64, visit func(record.Batch) error) error 
 
 // scan calls consume at the start of each batch.
 func scan(r io.Reader, size int64, consume func(s *scanner, header record.Batch) error) error {
-	s := scanners.Get().(*scanner)
+	s := scanners.Get()
 	defer scanners.Put(s)
 	s.Reset(r)
 	defer s.Reset(nil)

@@ -71,7 +71,7 @@ func (s *Spool) download(b *Block) error {
 }
 
 func (s *Spool) tryDownload(b *Block) error {
-	buf := buffers.Get().(*[bufferSize]byte)
+	buf := buffers.Get()
 	defer buffers.Put(buf)
 	out := &regionWriter{spool: s, size: b.Extent.Size}
 	defer out.close()

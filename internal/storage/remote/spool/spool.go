@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"kaasd/internal/limit"
 	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/vfs"
@@ -30,8 +31,8 @@ const (
 var (
 	errClosed = errors.New("the WAL cache is closed")
 
-	writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 2*bufferSize) }}
-	buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+	writers = limit.FreeList[bufio.Writer]{New: func() *bufio.Writer { return bufio.NewWriterSize(nil, 2*bufferSize) }}
+	buffers limit.FreeList[[bufferSize]byte]
 )
 
 // Options configures a Spool.
@@ -143,7 +144,7 @@ func (s *Spool) Put(blocks []*Block, parts [][]byte) error {
 	}
 	out := &regionWriter{spool: s, size: size}
 	defer out.close()
-	w := writers.Get().(*bufio.Writer)
+	w := writers.Get()
 	defer writers.Put(w)
 	w.Reset(out)
 	for _, p := range parts {

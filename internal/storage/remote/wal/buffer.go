@@ -1,9 +1,8 @@
 package wal
 
 import (
-	"sync"
-
 	"kaasd/internal/codec/record"
+	"kaasd/internal/limit"
 )
 
 const (
@@ -16,7 +15,7 @@ const (
 
 type page = [pageSize]byte
 
-var pages = sync.Pool{New: func() any { return new(page) }}
+var pages limit.FreeList[page]
 
 // Buffer collects the batches of one object in pooled memory. The zero value is empty.
 type Buffer struct {
@@ -38,7 +37,7 @@ func (b *Buffer) Add(log LogID, internal bool, batch record.Batch) {
 	b.batches = append(b.batches, buffered{log, internal, b.size, int64(len(batch)), listedSize(batch)})
 	for len(batch) > 0 {
 		if b.size%pageSize == 0 {
-			b.pages = append(b.pages, pages.Get().(*page))
+			b.pages = append(b.pages, pages.Get())
 		}
 		n := copy(b.pages[len(b.pages)-1][b.size%pageSize:], batch)
 		batch, b.size = batch[n:], b.size+int64(n)
