@@ -33,7 +33,18 @@ type flushLoad struct {
 
 // BenchmarkFlush compares shared flushes with an fsync for each partition. Each broker has a
 // loop-mounted file system of its own, so it needs root. The CPU time is the whole machine's,
-// because kernel threads do much of the work.
+// because kernel threads do much of the work. A run takes about 3 minutes.
+//
+// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds. ext4 has a journal.
+// The flushes are those per request that the loop device counted, and ratios are to separate fsyncs.
+//
+//	log.flush  partitions  file system  flushes, separate  shared  CPU per request  requests per second
+//	interval   1,000       ext4         0.40               0.024   0.88x            fixed
+//	interval   1,000       XFS          0.78               0.032   0.80x            fixed
+//	always     200         ext4         45                 3.8     0.45x            96 (2.2x)
+//	always     200         XFS          86                 5.3     0.32x            83 (2.9x)
+//
+// Times can differ by half between runs. The flush counts of interval are steady.
 func BenchmarkFlush(b *testing.B) {
 	loads := []flushLoad{{"interval", 1000, 2 * time.Second, false}, {"always", 200, time.Second, false}}
 	for _, partitions := range []int{1, 8} {
