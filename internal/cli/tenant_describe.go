@@ -37,7 +37,9 @@ limit. It names a large topic that deletes records and sets no retention of its
 own. The time left assumes that nothing is deleted meanwhile.
 
 With -o json there is no note, and rates and applications have last_throttled_at
-once they have been throttled.`,
+once they have been throttled. A resource's limit is always the max_ key, and
+fair_limit is its fair limit. In a cluster, fair_limit_used is what the tenant
+holds on the broker where it is closest to that limit.`,
 		Args: atMostOne("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {

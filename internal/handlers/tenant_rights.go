@@ -15,7 +15,7 @@ import (
 )
 
 // This file holds what the members and admins of a stored tenant may do without a permission on
-// the cluster. docs/security.md lists it.
+// the cluster. docs/reference/tenants.md#tenant-admins lists it.
 
 // memberOf returns the client's tenant in m, unless a DENY rule covers op on the cluster.
 func (c *call) memberOf(m *metadata.Image, op kafka.Operation) *stored.Tenant {
