@@ -16,7 +16,7 @@ func newClusterUnpin(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "unpin TOPIC [PARTITION...]",
 		Short: "let the controller place a topic's partitions again",
-		Long: `Removes the pins that a reassignment or a replica assignment has set, by default
+		Long: `Remove the pins that a reassignment or a replica assignment has set, by default
 from all partitions. A partition stays on its broker until brokers join or
 leave. A move that has not begun is canceled.
 

@@ -30,8 +30,8 @@ func newDebug(a *app) *cobra.Command {
 		Use:   "bundle [FILE]",
 		Short: "write an archive with the facts for a bug report, without secrets or records",
 		Long: `Write an archive with the facts for a bug report, without secrets or records.
-FILE defaults to kaasd-debug-TIME.tar.gz; "-" is stdout, which suits kubectl
-exec.
+FILE defaults to kaasd-debug-TIME.tar.gz; "-" is stdout, which suits
+kubectl exec.
 
 On the broker's host, the archive also has its settings, recent log and
 profiles. From another host, or with data.dir=:memory:, only the HTTP endpoints

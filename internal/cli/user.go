@@ -26,10 +26,12 @@ func newUser(a *app) *cobra.Command {
 		newUserEdit(a, true, &cobra.Command{
 			Use:   "add NAME [KEY=VALUE...]",
 			Short: "add a user",
-			Long: `Add a user. --restricted puts a member on its tenant's list "restricted" before
-the password is set, also if a pattern there covers it. It needs the Kafka API.
-If a pattern covers the user but its name cannot be stored, as when the list is
-full or the caller may not change it, the command succeeds with a note.` + userTargetHelp + userEditHelp,
+			Long: `Add a user, with its login and its quotas.` + userTargetHelp + userEditHelp + `
+
+--restricted needs the Kafka API. It puts a member on its tenant's list
+"restricted" before the password is set, also if a pattern there covers it. If a
+pattern covers the user but its name cannot be stored, as when the list is full
+or the caller may not change it, the command succeeds with a note.`,
 			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json\n" +
 				"  kaasd user add shop.billing --generate --client-format env --command-config shop.properties",
 		}),
