@@ -33,6 +33,7 @@ type memoryLoad struct {
 	recompress       string // the topic's compression.type
 	limits           string // of the pool
 	replay           bool   // the connections read slowly what a few producers have written
+	fleet            int    // producers of the tenant Rival, with plain requests of 900 kB
 
 	short deployment // in which "make e2e" runs the load, if any
 }
@@ -47,6 +48,8 @@ var compressedLoads = []memoryLoad{
 	{name: "lz4-to-zstd", connections: 100, codec: "lz4", records: 1000, padding: 950, recompress: "zstd", short: "cluster"},
 	{name: "zstd-to-gzip", connections: 100, codec: "zstd", records: 1000, padding: 950, recompress: "gzip"},
 	{name: "zstd-to-none", connections: 100, codec: "zstd", records: 1000, padding: 950, recompress: "uncompressed"},
+	// The garbage of the one tenant fills the heap, and the other fills the sockets.
+	{name: "beside-fleet", connections: 100, codec: "zstd", records: 1000, padding: 950, recompress: "uncompressed", fleet: 300},
 	{name: "none-to-zstd", connections: 100, codec: "none", records: 1000, padding: 950, recompress: "zstd"},
 }
 
@@ -156,7 +159,11 @@ func (load memoryLoad) apply(t *testing.T, c *container.Container, address strin
 	}
 	busy.Connections = load.connections
 
-	running := container.StartLoad(t, address, config, container.QuietProducer(t), busy)
+	all := []container.Clients{container.QuietProducer(t), busy}
+	if load.fleet > 0 {
+		all = append(all, container.Clients{ID: container.Rival, Connections: load.fleet, Batch: container.Batch(t, "none", 900, 925)})
+	}
+	running := container.StartLoad(t, address, config, all...)
 	got := outcome{results: running.Measure(5 * time.Second)}
 	got.Stats = c.Stats()
 	running.Stop()
@@ -166,7 +173,8 @@ func (load memoryLoad) apply(t *testing.T, c *container.Container, address strin
 
 func (o outcome) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%d kills, %d MiB resident, %d MiB in sockets; ", o.Kills, o.PeakResident/mib, o.PeakSockets/mib)
+	fmt.Fprintf(&text, "%d kills, %d MiB resident, %d MiB in sockets, %d MiB held at once; ",
+		o.Kills, o.PeakResident/mib, o.PeakSockets/mib, o.PeakHeld/mib)
 	busy := o.results[container.Busy]
 	fmt.Fprintf(&text, "busy: %.0f requests/s, %.1f MB/s; ", busy.Requests, busy.Bytes/1e6)
 	fmt.Fprintf(&text, "quiet: p99 %v", o.results[container.Quiet].Wait(0.99).Round(100*time.Microsecond))
@@ -176,7 +184,11 @@ func (o outcome) String() string {
 func (o outcome) checkServed(t *testing.T) {
 	t.Helper()
 	if o.Kills > 0 {
-		t.Fatalf("the kernel killed the broker for lack of memory")
+		t.Fatal("the kernel killed the broker for lack of memory")
+	}
+	// Version 1 of cgroups lets the sockets exceed the limit.
+	if o.PeakHeld > memoryLimit {
+		t.Errorf("the broker and its sockets held %d MiB, want at most the limit of %d", o.PeakHeld/mib, memoryLimit/mib)
 	}
 	for id, r := range o.results {
 		if r.Err != nil || r.Requests == 0 {

@@ -101,13 +101,16 @@ func (g cgroup) kills() int64 {
 	return value(g.memory, "memory.oom_control", "oom_kill")
 }
 
-// sockets returns the bytes of the socket buffers: now in version 2, and at their peak in version 1.
-func (g cgroup) sockets() int64 {
+// held returns the bytes that the kernel cannot reclaim: anonymous memory, and the socket buffers.
+func (g cgroup) held() (anonymous, sockets int64) {
 	if g.version2 {
-		return value(g.memory, "memory.stat", "sock")
+		return value(g.memory, "memory.stat", "anon"), value(g.memory, "memory.stat", "sock")
 	}
-	return value(g.memory, "memory.kmem.tcp.max_usage_in_bytes", "")
+	return value(g.memory, "memory.stat", "rss"), value(g.memory, "memory.kmem.tcp.usage_in_bytes", "")
 }
+
+// peakSockets returns 0 in version 2, which keeps no peak.
+func (g cgroup) peakSockets() int64 { return value(g.memory, "memory.kmem.tcp.max_usage_in_bytes", "") }
 
 func (g cgroup) processes() []string {
 	text, _ := os.ReadFile(filepath.Join(g.cpu, "cgroup.procs"))

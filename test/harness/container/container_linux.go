@@ -30,8 +30,8 @@ type Container struct {
 
 	pod, group cgroup
 
-	mu                sync.Mutex
-	resident, sockets int64 // peaks
+	mu    sync.Mutex
+	peaks Stats
 }
 
 // Add creates a container in a pod of its own.
@@ -55,7 +55,7 @@ func (n *Node) Add(o Options) *Container {
 		var sampler sync.WaitGroup
 		sampler.Go(func() {
 			for ctxtime.Sleep(n.t.Context(), samplePeriod) {
-				c.peaks()
+				c.sample()
 			}
 		})
 		n.t.Cleanup(sampler.Wait)
@@ -84,14 +84,15 @@ type Stats struct {
 	Kills        int64 // for lack of memory
 	PeakResident int64 // bytes of the largest process
 	PeakSockets  int64 // bytes of all socket buffers; only under a memory limit
+	PeakHeld     int64 // bytes of anonymous memory and sockets together; version 2 kills if they exceed the limit
 	Periods      int64 // of a CPU limit, in which the container has run
 	Paused       int64 // periods in which it has reached the limit
 }
 
 // Stats also works after the server was killed.
 func (c *Container) Stats() Stats {
-	s := Stats{Kills: c.group.kills()}
-	s.PeakResident, s.PeakSockets = c.peaks()
+	s := c.sample()
+	s.Kills = c.group.kills()
 	for _, g := range []cgroup{c.pod, c.group} {
 		s.Periods += value(g.cpu, "cpu.stat", "nr_periods")
 		s.Paused += value(g.cpu, "cpu.stat", "nr_throttled")
@@ -104,12 +105,15 @@ func (s Stats) PausedSince(earlier Stats) float64 {
 	return float64(s.Paused-earlier.Paused) / float64(max(s.Periods-earlier.Periods, 1))
 }
 
-func (c *Container) peaks() (resident, sockets int64) {
+// sample updates the peaks, and returns them.
+func (c *Container) sample() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, pid := range c.group.processes() {
-		c.resident = max(c.resident, value("/proc/"+pid, "status", "VmHWM:")<<10)
+		c.peaks.PeakResident = max(c.peaks.PeakResident, value("/proc/"+pid, "status", "VmHWM:")<<10)
 	}
-	c.sockets = max(c.sockets, c.group.sockets())
-	return c.resident, c.sockets
+	anonymous, sockets := c.group.held()
+	c.peaks.PeakSockets = max(c.peaks.PeakSockets, sockets, c.group.peakSockets())
+	c.peaks.PeakHeld = max(c.peaks.PeakHeld, anonymous+sockets)
+	return c.peaks
 }
