@@ -24,6 +24,10 @@
 // Bytes are paid after they are reported, so even a broker within its share is
 // briefly in debt. The overdraft hides that delay from its clients.
 //
+// On first use, and after a pause of the burst time plus 10 s, a broker has no share
+// for up to 0.75 s. It then uses the rate and the burst divided by the number of
+// live brokers, and its bytes still count.
+//
 // # Failures
 //
 // Reports carry cumulative counts, so they may be lost, repeated or late. A
