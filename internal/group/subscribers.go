@@ -58,3 +58,16 @@ func (c *Coordinator) NamedTopics(name, memberID string) (topics []string) {
 	})
 	return topics
 }
+
+// ShareTopics returns the topics for which a share group has delivery state.
+func (c *Coordinator) ShareTopics(name string) (topics []string) {
+	g := c.shard.Load().find(name)
+	g.read(func() {
+		if m, ok := g.share(); ok {
+			for id := range m.TopicIDs() {
+				topics = append(topics, m.TopicName(id))
+			}
+		}
+	})
+	return topics
+}

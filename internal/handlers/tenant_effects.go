@@ -70,6 +70,12 @@ func (h *Handlers) planState(ctx context.Context, m *metadata.Image, connections
 	for _, g := range groups {
 		s.Groups = append(s.Groups, g.Name)
 	}
+	s.ShareTopics = map[string][]string{}
+	for _, group := range m.ConfiguredGroups() {
+		if m.GroupConfig(group).Share.CopyFailed {
+			s.ShareTopics[group] = h.Groups.For(group).ShareTopics(group)
+		}
+	}
 	ids, idsErr := h.Transactions.List("")
 	for _, d := range ids {
 		s.TransactionalIDs = append(s.TransactionalIDs, d.ID)

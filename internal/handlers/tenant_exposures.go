@@ -30,7 +30,8 @@ func (h *Handlers) warnAboutEffects(path string, effects []tenantplan.Effect, re
 	log := h.audit.With(zap.String("file", path))
 	var found []exposure
 	for _, e := range effects {
-		if e.Kind == tenantplan.Incomplete || e.DivertsRecords() || len(review.Diverted(e)) > 0 {
+		endsLetters := e.Kind == tenantplan.Letters || e.Kind == tenantplan.Copies
+		if endsLetters || e.Kind == tenantplan.Incomplete || e.DivertsRecords() || len(review.Diverted(e)) > 0 {
 			log.Warn("check this effect of the tenant file", zap.String("effect", e.Applied()))
 		}
 		for _, x := range review.Exposures(e, maxExposures-len(found)) {

@@ -17,10 +17,11 @@ func (p *planner) compareRetention() {
 		cut := Effect{Kind: Retention, Tenant: c.Name, Of: OfTopic, Flag: FlagDeleteData}
 		cut.Limits = stored.KeyTotalRetention + " " + tenant.Storage.Format(c.Next.TotalRetention)
 		for _, t := range metadata.TopicsWithin(p.Image.Topics(), c.Next.Prefix) {
-			p.effect(cut).Names.add(t.Name)
+			e := p.effect(cut)
 			if t.Settings.ExemptBy != "" {
-				p.effect(Effect{Kind: Exemption, Tenant: c.Name, Of: OfTopic}).Names.add(t.Name)
+				e = p.effect(Effect{Kind: Exemption, Tenant: c.Name, Of: OfTopic})
 			}
+			e.Names.add(t.Name)
 		}
 	}
 }

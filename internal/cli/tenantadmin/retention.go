@@ -22,12 +22,15 @@ func describeSizes(ctx context.Context, c *client.Cluster, changes []Change, eff
 	for _, change := range changes {
 		notes = append(notes, earlyLimitWarning(ctx, c, change)...)
 		isCut := func(e tenantplan.Effect) bool { return e.Kind == tenantplan.Retention && e.Tenant == change.name() }
-		i := slices.IndexFunc(effects, isCut)
-		if i < 0 {
+		if !slices.ContainsFunc(effects, isCut) {
 			continue
 		}
+		hidesTopics := slices.ContainsFunc(effects, func(e tenantplan.Effect) bool {
+			isExemption := e.Kind == tenantplan.Exemption && e.Tenant == change.name()
+			return e.Names.Hidden && (isCut(e) || isExemption)
+		})
 		topics, err := listTopics()
-		notes = append(notes, sizeNotes(change, topics, err == nil && !effects[i].Names.Hidden)...)
+		notes = append(notes, sizeNotes(change, topics, err == nil && !hidesTopics)...)
 	}
 	return notes
 }
