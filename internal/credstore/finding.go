@@ -20,7 +20,7 @@ const (
 	UnknownQuota             // an ignored field that was meant as a quota
 	IgnoredACLs              // an ignored field that was meant as ACLs
 	UnmatchedACL             // a rule whose name may match nothing
-	MistypedName             // a username with characters that were probably not meant
+	MistypedName             // a username or tlsCN with characters that were probably not meant
 )
 
 // Finding is a problem in a file. It never contains a secret.
