@@ -37,10 +37,13 @@ func (c *Cluster) RequestError(request string, err error) error {
 	}
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
-		switch {
+		switch advertised := c.unconnected(); {
 		case errors.Is(err, context.Canceled):
 		case isDialError(err):
 			err = fmt.Errorf("%w (%s)", err, advertisedHint)
+		case advertised != "":
+			err = fmt.Errorf("%w (no connection to %s: check advertised.listeners, and the limits in kaasd tenant describe)",
+				err, advertised)
 		default:
 			err = fmt.Errorf("%w (%s)", err, LimitHint)
 		}

@@ -48,6 +48,20 @@ func (c *Cluster) StallCause() string {
 	return strings.Join(slices.Sorted(maps.Values(e.unreachable)), "; ")
 }
 
+// unconnected returns the addresses, other than the bootstrap servers, whose last connection has failed or
+// is not ready yet.
+func (c *Cluster) unconnected() string {
+	e := c.produceErrors
+	if e == nil {
+		return ""
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	bootstrap := strings.Split(c.Address, ",")
+	isBootstrap := func(address string) bool { return slices.Contains(bootstrap, address) }
+	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(e.dialed)), isBootstrap), ", ")
+}
+
 // produceErrors keeps the messages of Produce responses. franz-go drops them and has no hook for
 // responses, so they are read from the connection. A command produces to one topic.
 type produceErrors struct {
@@ -55,24 +69,27 @@ type produceErrors struct {
 	first       map[produceErrorKey]produceError
 	retried     string           // cleared by an acknowledgement
 	unreachable map[int32]string // by node ID; cleared by a connection to that broker
+	dialed      map[string]bool  // by address; likewise
 }
 
 var _ kgo.HookBrokerConnect = (*produceErrors)(nil)
 
 // OnBrokerConnect keeps the errors of connections to advertised addresses, which franz-go retries silently.
 func (e *produceErrors) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
 	isBootstrap := broker.NodeID < 0
-	if isBootstrap || errors.Is(err, context.Canceled) {
-		return
-	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err == nil {
+	if err == nil || isBootstrap {
+		delete(e.dialed, address)
 		delete(e.unreachable, broker.NodeID)
 		return
 	}
-	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
-	e.unreachable[broker.NodeID] = fmt.Sprintf("cannot reach broker %d at its advertised address %s: %v", broker.NodeID, address, err)
+	if errors.Is(err, context.Canceled) {
+		return
+	}
+	e.unreachable[broker.NodeID] = fmt.Sprintf("cannot reach broker %d at its advertised address %s: %v (see advertised.listeners)",
+		broker.NodeID, address, err)
 	if !isDialError(err) && (isDisconnect(err) || isTimeout(err)) {
 		e.unreachable[broker.NodeID] += "; " + LimitHint
 	}
@@ -117,7 +134,9 @@ func (e *produceErrors) add(p kmsg.ProduceResponseTopicPartition) {
 }
 
 func newProduceErrors() *produceErrors {
-	return &produceErrors{first: map[produceErrorKey]produceError{}, unreachable: map[int32]string{}}
+	return &produceErrors{
+		first: map[produceErrorKey]produceError{}, unreachable: map[int32]string{}, dialed: map[string]bool{},
+	}
 }
 
 // dialer returns the option for connections that report to e. They use TLS unless config is nil.
@@ -128,6 +147,9 @@ func (e *produceErrors) dialer(config *tls.Config, announced *throttles) kgo.Opt
 		dial = (&tls.Dialer{NetDialer: plain, Config: config}).DialContext
 	}
 	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		e.mu.Lock()
+		e.dialed[address] = true
+		e.mu.Unlock()
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err

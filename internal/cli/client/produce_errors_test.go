@@ -87,7 +87,7 @@ func TestStallCauseNamesOnlyBrokersThatAreStillUnreachable(t *testing.T) {
 	connect(2, refused)
 	connect(1, nil)
 	connect(2, context.Canceled)
-	if got, want := c.StallCause(), "cannot reach broker 2 at its advertised address kafka:9092: refused"; got != want {
+	if got, want := c.StallCause(), "cannot reach broker 2 at its advertised address kafka:9092: refused (see advertised.listeners)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
