@@ -46,6 +46,9 @@ func TestCopyByKeyPlacesRecordsAsProducersDo(t *testing.T) {
 		}
 	}
 	wantRun(t, env, dump, "topic produce kept --format json --partition 0", exit.OK, `warning: .*leave out --partition .*\nnote: line 1 had offset 0 .*`)
+	const letter = `{"offset":99,"value":"job","headers":[{"key":"__dlq.errors.topic","value":"one"}]}`
+	wantRun(t, env, letter, "topic produce one --format json --by-key", exit.OK, "")
+	wantRun(t, env, strings.Replace(letter, "__dlq", "own", 1), "topic produce one --format json", exit.OK, `note: line 1 had offset 99 .*`)
 	wantRun(t, env, dump, "topic produce kept --by-key --partition 0", exit.Usage, `.*mutually exclusive`)
 }
 
