@@ -34,10 +34,7 @@ func (b sharedBroker) createTenant(name, flags string) sharedBroker {
 func (b sharedBroker) connect(options ...kgo.Opt) *client.Cluster {
 	b.t.Helper()
 	o := client.Options{Bootstrap: client.Input{Value: b.address}, CommandConfig: client.Input{Value: b.login}}
-	c, err := client.Connect(b.t.Context(), o, options...)
-	b.check(err)
-	b.t.Cleanup(c.Close)
-	return c
+	return connectAs(b.t, o, options...)
 }
 
 // addUser sets a password through the Kafka API, and returns b as that user.

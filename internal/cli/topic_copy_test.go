@@ -54,10 +54,7 @@ func (s copySite) ok(err error) {
 
 func (s copySite) client(as sharedBroker, opts ...kgo.Opt) *client.Cluster {
 	opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerLinger(0))
-	c, err := client.Connect(s.t.Context(), client.Options{CommandConfig: client.Input{Value: as.login}}, opts...)
-	s.ok(err)
-	s.t.Cleanup(c.Close)
-	return c
+	return connectAs(s.t, client.Options{CommandConfig: client.Input{Value: as.login}}, opts...)
 }
 
 func (s copySite) write(c *client.Cluster, topic string, values ...string) {
