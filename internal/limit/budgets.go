@@ -138,3 +138,7 @@ func (b *Budgets) ReserveQuotaShares() {
 // use; 0 is unlimited. It is not part of Budgets, because the operator controls the
 // file and the peak is brief. The value equals the garbage collector's soft limit.
 func CredentialsReload(memoryLimit int64) int64 { return memoryLimit / 5 * 4 }
+
+// SocketBuffers returns how much the kernel's buffers of all client connections may grow; 0 is unlimited.
+// It is taken from the budget of the connections, which is rarely full.
+func SocketBuffers(memoryLimit int64) int64 { return memoryLimit / 4 }

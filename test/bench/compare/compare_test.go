@@ -27,7 +27,7 @@ var (
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
 	rateLength   = flag.Duration("rate-length", 15*time.Second, "length of a round at a fixed rate or on the slow disk")
 	replayMB     = flag.Int("replay-mb", 10, "megabytes per second that one tenant of the shared broker replays")
-	socketBuffer = flag.String("socket-buffer", "102400", "socket buffer bytes of kaasd and Kafka; the default is Kafka's, and -1 lets the kernel tune them")
+	socketBuffer = flag.String("socket-buffer", "102400", "socket buffer bytes of kaasd and Kafka; the default is Kafka's, and -1 lets them grow")
 	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")
 	maxMB        = flag.Int64("max-mb", 2000, "produced megabytes that end a round early, unless its rate is fixed")
 	maxCPU       = flag.Float64("max-cpu", 0, "fail above this ratio of kaasd's CPU per GB to Kafka's, or if either loses a round (0: no limit)")

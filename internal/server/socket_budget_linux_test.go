@@ -1,0 +1,217 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"kaasd/internal/server/rawconn"
+)
+
+const socketMemory = "kaasd_socket_memory_bytes"
+
+// acknowledge responds with the start of the request.
+func acknowledge(_ context.Context, r *Request) (Response, error) {
+	return reply(bytes.Clone(r.Frame[:min(len(r.Frame), 8)])), nil
+}
+
+// dialServed returns a client and the server's side of it. It skips the test on a kernel
+// that cannot lock a buffer.
+func dialServed(t *testing.T, r *testServer, wrap func(*client) *client) (c *client, served *conn) {
+	c = r.dial()
+	if !rawconn.Of(c.Conn).LockReceiveBuffer() {
+		t.Skip("this kernel lacks SO_BUF_LOCK")
+	}
+	address := c.LocalAddr().String()
+	if wrap != nil {
+		c = wrap(c)
+	}
+	c.send(framed([]byte("hello")))
+	c.receive()
+	for _, other := range r.connections() {
+		if other.socket.RemoteAddr().String() == address {
+			served = other
+		}
+	}
+	return c, served
+}
+
+// The kernel would enlarge the buffer within the first request.
+func TestThrottledBacklogStaysWithItsClient(t *testing.T) {
+	t.Parallel()
+	h := &handler{serve: acknowledge, admitMute: func() Mute { return newMute(100 * time.Millisecond) }}
+	r := start(t, testOptions(), h)
+	c, served := dialServed(t, r, nil)
+	initial := served.raw.ReceiveBuffer()
+	const requests = 15 // they outlast a calm second
+	go c.Write(bytes.Repeat(padded(produceKey, 500_000), requests))
+	for range requests {
+		c.receive()
+	}
+	if got := served.raw.ReceiveBuffer(); got != initial {
+		t.Errorf("the buffer has grown from %d to %d bytes", initial, got)
+	}
+}
+
+// growUntil sends large requests until the buffer holds one.
+func growUntil(t *testing.T, c *client, served *conn, size int) {
+	eventually(t, "the buffer has grown", func() bool {
+		c.send(padded(produceKey, size))
+		c.receive()
+		return served.raw.ReceiveBuffer() > size
+	})
+}
+
+func TestGrownBufferShrinksUnderALimitAndLosesNothing(t *testing.T) {
+	t.Parallel()
+	m := newMute(0)
+	r := start(t, testOptions(), &handler{serve: acknowledge, admitMute: func() Mute { return m }})
+	c, served := dialServed(t, r, nil)
+	initial := served.raw.ReceiveBuffer()
+	growUntil(t, c, served, 500_000)
+	if got, want := r.value(socketMemory), float64(served.raw.ReceiveBuffer()-initial); got != want {
+		t.Errorf("the budget counts %g bytes, want %g", got, want)
+	}
+
+	m.move(time.Now().Add(time.Hour))
+	const requests = 200 // more than any buffer
+	go c.Write(bytes.Repeat(padded(produceKey, 500_000), requests))
+	eventually(t, "the buffer has shrunk", func() bool { return served.raw.ReceiveBuffer() == initial })
+	if unread := served.raw.Unread(); r.value(socketMemory) < float64(unread-initial) {
+		t.Errorf("the budget counts %g bytes while %d are unread", r.value(socketMemory), unread)
+	}
+	m.move(time.Now())
+	for range requests {
+		c.receive()
+	}
+	c.Close()
+	eventually(t, "the budget is free", func() bool { return r.value(socketMemory) == 0 })
+}
+
+// holdProduceMemory fills the pool with requests whose handler blocks.
+func holdProduceMemory(t *testing.T, r *testServer, wrap func(*client) *client) {
+	for r.pools.produce.Stats().Waiting == 0 {
+		before := r.pools.produce.Stats()
+		c, _ := dialServed(t, r, wrap)
+		go c.Write(padded(produceKey+"hold", 1<<20-sizeBytes))
+		eventually(t, "the request has memory or waits", func() bool {
+			now := r.pools.produce.Stats()
+			return now.Waiting > 0 || now.Used+now.Overflow >= before.Used+before.Overflow+1<<20
+		})
+	}
+}
+
+func TestWaitingRequestArrivesInTheKernel(t *testing.T) {
+	t.Parallel()
+	for _, useTLS := range []bool{false, true} {
+		o := testOptions()
+		var wrap func(*client) *client
+		if useTLS {
+			secure, config := tlsOptions(t)
+			o = secure
+			wrap = func(c *client) *client { return c.encrypted(config) }
+		}
+		o.RequestMemory = 8 << 20
+		holding, release := context.WithCancel(t.Context())
+		var servedLate atomic.Int32
+		r := start(t, o, &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
+			if bytes.HasPrefix(r.Frame, []byte(produceKey+"hold")) {
+				<-holding.Done()
+			} else if isProduce(r.Frame) {
+				servedLate.Add(1)
+			}
+			return acknowledge(ctx, r)
+		}})
+		staying, stayingConn := dialServed(t, r, wrap)
+		leaving, leavingConn := dialServed(t, r, wrap)
+		holdProduceMemory(t, r, wrap)
+
+		const size = 900_000
+		go staying.Write(padded(produceKey, size))
+		go func() {
+			leaving.Write(padded(produceKey, size))
+			leaving.Close()
+		}()
+		eventually(t, "the request has arrived", func() bool { return stayingConn.raw.Unread() > size-64<<10 })
+		eventually(t, "the disconnect behind a request is seen", leavingConn.life.aborted)
+		release()
+		staying.receive()
+		if got := servedLate.Load(); got != 1 {
+			t.Errorf("TLS %t: %d waiting requests were served, want only that of the client that stayed", useTLS, got)
+		}
+	}
+}
+
+func TestBufferDoesNotGrowBeforeAuthentication(t *testing.T) {
+	t.Parallel()
+	r := start(t, testOptions(), &handler{serve: acknowledge, unauthenticated: func() bool { return true }})
+	c, _ := dialServed(t, r, nil)
+	for began := time.Now(); time.Since(began) < 1500*time.Millisecond; time.Sleep(100 * time.Millisecond) {
+		c.send(padded(produceKey, 400_000))
+		c.receive()
+	}
+	if got := r.value(socketMemory); got != 0 {
+		t.Errorf("the buffer has grown by %g bytes", got)
+	}
+}
+
+func TestUnreadResponsesStayWithinTheBudget(t *testing.T) {
+	t.Parallel()
+	const clients, size, budget = 8, 1 << 20, 8 << 20
+	o := testOptions()
+	o.SocketMemory = budget
+	r := start(t, o, &handler{serve: func(_ context.Context, r *Request) (Response, error) {
+		if string(r.Frame) == "hello" {
+			return reply(nil), nil
+		}
+		return reply(make([]byte, size)), nil
+	}})
+	var all []*client
+	unsent := 0
+	for range clients {
+		c, served := dialServed(t, r, nil)
+		all = append(all, c)
+		c.send(framed([]byte("fetch")))
+		eventually(t, "the socket is full", func() bool { return served.raw.Unsent() > 0 })
+		time.Sleep(50 * time.Millisecond)
+		unsent += served.raw.Unsent()
+	}
+	if most := budget/4 + clients*192<<10; unsent > most {
+		t.Errorf("the kernel holds %d bytes, want at most %d", unsent, most)
+	}
+	if got := r.value(socketMemory); got != budget/4 {
+		t.Errorf("the budget counts %g bytes, want %d", got, budget/4)
+	}
+	for _, c := range all {
+		if got := len(c.receive()); got != size {
+			t.Errorf("got a response of %d bytes, want %d", got, size)
+		}
+	}
+}
+
+func TestFixedBuffersAreOutsideTheBudget(t *testing.T) {
+	t.Parallel()
+	o := testOptions()
+	o.ReceiveBufferBytes = 50_000
+	o.SendBufferBytes = 50_000
+	r := start(t, o, &handler{serve: echo})
+	c, served := dialServed(t, r, nil)
+	for began := time.Now(); time.Since(began) < 1500*time.Millisecond; time.Sleep(100 * time.Millisecond) {
+		c.send(padded(produceKey, 400_000))
+		c.receive()
+	}
+	var unsentLimit int
+	if err := served.control(func(fd uintptr) {
+		unsentLimit, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if got := served.raw.ReceiveBuffer(); got != 100_000 || unsentLimit > 0 || r.value(socketMemory) != 0 {
+		t.Errorf("got a buffer of %d, a limit of %d and %g bytes in the budget, want 100000, none and 0",
+			got, unsentLimit, r.value(socketMemory))
+	}
+}
