@@ -12,6 +12,7 @@
 #   opentofu/        OpenTofu
 #   qemu/            the arm64 emulator of qemu-user-static
 #   registry/        Debian's container registry, unpacked
+#   rsyslog/         Debian's rsyslog, unpacked with its libraries
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=tools/download.sh
@@ -39,6 +40,7 @@ provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
 provide haproxy unpack haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 provide registry unpack docker-registry
+provide rsyslog unpack rsyslog rsyslog-kafka libestr0 libfastjson4 # kcat has brought librdkafka
 download crane conda_packages --file "$root/scripts/tools/crane.txt"
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
 provide debian-root unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,procps,passwd bookworm . http://deb.debian.org/debian

@@ -3,13 +3,10 @@
 package goodput
 
 import (
-	"context"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/link"
@@ -78,52 +75,68 @@ func TestGoodputOfALargeDistantFleet(t *testing.T) {
 	check(t, fleets, measure(t, runSingleNode(t, across(far), fleets), fleets))
 }
 
-// One franz-go producer writes 30 MB across 80 ms, and one consumer reads them. The times are for the benchmarks.
+// The times are for the benchmarks.
 func TestOneDistantClient(t *testing.T) {
 	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}
-	const total = 3000
 	far := link.New(t, link.Options{RoundTrip: 80 * time.Millisecond})
 	f := producers("franz-go", "none")
 	for _, b := range comparedBrokers {
-		t.Run(b.name, func(t *testing.T) {
-			to := b.start(t, across(far), []fleet{f}, b.settings...)
-			harness.CreateTopic(t, []string{to.plain}, "t", 3, nil)
-			connect := func(option kgo.Opt) *kgo.Client {
-				dial := func(_ context.Context, _, address string) (net.Conn, error) { return far.Dial(address) }
-				login := plain.Auth{User: f.user(), Pass: f.user()}.AsMechanism()
-				return newClient(t, target{plain: to.login}, option, kgo.Dialer(dial), kgo.SASL(login))
-			}
-			var all []*kgo.Record
-			for i := range total {
-				all = append(all, &kgo.Record{Value: numberedValue(i, recordBytes)})
-			}
-			start := time.Now()
-			harness.Must(t, connect(kgo.DefaultProduceTopic("t")).ProduceSync(t.Context(), all...).FirstErr())
-			written := time.Now()
-			read := &outcome{distinct: map[string]bool{}}
-			for consumer := connect(kgo.ConsumeTopics("t")); len(read.distinct)+read.copies < total; {
-				fetches := consumer.PollFetches(t.Context())
-				harness.Must(t, fetches.Err())
-				fetches.EachRecord(func(r *kgo.Record) { read.add(string(r.Value[:numberBytes])) })
-			}
-			t.Logf("%s: written in %.1f s, read in %.1f s", b.name, written.Sub(start).Seconds(), time.Since(written).Seconds())
-			if missing := read.missing(total); missing > 0 {
-				t.Errorf("%d records are missing, want none", missing)
-			}
-		})
+		t.Run(b.name, func(t *testing.T) { writeAndRead(t, far, b.start(t, across(far), []fleet{f}, b.settings...), f, "t") })
 	}
 }
 
-// comparedBrokers have 1 GiB each. With that, the requests of one fleet can fill kaasd's memory for Produce.
+// Another tenant's connections have taken socket buffers, and stay open.
+func TestOneDistantClientAfterAFleet(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	far := link.New(t, link.Options{RoundTrip: 80 * time.Millisecond})
+	f, earlier := producers("franz-go", "none"), producers("earlier", "none")
+	to := runSingleNode(t, across(far), []fleet{f, earlier})
+	wrote, read := writeAndRead(t, far, to, f, "before")
+	leaveDistantFleet(t, to, far, earlier)
+	// With its initial buffer, the producer would take ten times as long.
+	if wroteLater, readLater := writeAndRead(t, far, to, f, "after"); wroteLater > 2*wrote || readLater > 2*read {
+		t.Errorf("took %v to write and %v to read, want at most twice %v and %v", wroteLater, readLater, wrote, read)
+	}
+}
+
+// writeAndRead lets one franz-go producer write 30 MB across a link, and one consumer read them.
+func writeAndRead(t *testing.T, far *link.Link, to target, f fleet, topic string) (writing, reading time.Duration) {
+	const total = 3000
+	harness.CreateTopic(t, []string{to.plain}, topic, 3, nil)
+	var all []*kgo.Record
+	for i := range total {
+		all = append(all, &kgo.Record{Value: numberedValue(i, recordBytes)})
+	}
+	start := time.Now()
+	harness.Must(t, dialAcross(t, far, to, f, kgo.DefaultProduceTopic(topic)).ProduceSync(t.Context(), all...).FirstErr())
+	writing = time.Since(start)
+	read := &outcome{distinct: map[string]bool{}}
+	for consumer := dialAcross(t, far, to, f, kgo.ConsumeTopics(topic)); len(read.distinct)+read.copies < total; {
+		fetches := consumer.PollFetches(t.Context())
+		harness.Must(t, fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) { read.add(string(r.Value[:numberBytes])) })
+	}
+	reading = time.Since(start) - writing
+	t.Logf("written in %.1f s, read in %.1f s", writing.Seconds(), reading.Seconds())
+	if missing := read.missing(total); missing > 0 {
+		t.Errorf("%d records are missing, want none", missing)
+	}
+	return writing, reading
+}
+
+// The requests of one fleet can fill kaasd's memory for Produce.
 var comparedBrokers = []struct {
 	name     string
 	start    starter
 	settings []string
 }{
-	{"kaasd", runSingleNode, []string{"--memory-limit=1GiB"}},
+	{"kaasd", runSingleNode, nil},
 	{"apache", runKafka, nil},
 	{"apache-tuned", runKafka, []string{"socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1"}},
 }

@@ -4,7 +4,7 @@
 // A fleet is one process with many clients of one library. The programs are in testdata and in
 // scripts/clients/go/fleet, and take these arguments:
 //
-//	produce|fetch SERVER TOPIC USER CLIENTS CA_FILE
+//	produce|fetch|upload SERVER TOPIC USER CLIENTS CA_FILE
 //
 // The clients log in with PLAIN. USER is also their password and their group. An empty CA_FILE turns
 // TLS off. Consumers start at the oldest record, and kafka-go asks for acknowledgements. All other
@@ -13,10 +13,15 @@
 // Each producer sends 50 records, waits for their acknowledgements, and does so four times. It repeats
 // nothing that its library gives up on. A record has 10,000 bytes: its number in 8 digits, and random bytes.
 //
+// Only the Go libraries have upload. Each client is then a device with an uplink of 1 Mbit/s, which sends 60
+// records at once, as after an outage. That needs Linux.
+//
 // A program prints these lines:
 //
 //	ready         its runtime is loaded; the clients begin when its input is closed
 //	read NUMBER   a consumer has got a record
 //	error TEXT    the library has returned an error to the application
 //	done          all producers have finished
+//
+// One fleet consists of rsyslog daemons, which scripts/install-soak.sh provides. Each kaasd has memory.limit=512MiB.
 package goodput

@@ -24,6 +24,7 @@ import (
 const (
 	clients     = 48
 	perClient   = 200
+	perDevice   = 60
 	records     = clients * perClient
 	recordBytes = 10_000
 	numberBytes = 8
@@ -35,7 +36,7 @@ const (
 // fleet is the clients that share one limit.
 type fleet struct {
 	library   string
-	direction string // produce or fetch
+	direction string // produce, upload or fetch
 	limit     string // quota, tenant or none
 
 	size      int    // the number of clients, if it is not the usual one
@@ -51,9 +52,15 @@ func producers(library, limit string) fleet {
 func (f fleet) name() string { return f.library + "-" + f.direction + "-" + f.limit }
 
 func (f fleet) clients() int { return cmp.Or(f.size, clients) }
-func (f fleet) records() int { return f.clients() * perClient }
 
-// needed returns the time that its limit needs.
+func (f fleet) records() int {
+	if f.direction == "upload" {
+		return f.clients() * perDevice
+	}
+	return f.clients() * perClient
+}
+
+// needed returns the time that its limit needs. Without one, it only bounds the run.
 func (f fleet) needed() time.Duration {
 	needed := time.Duration(f.records()) * recordBytes * time.Second / rate
 	if f.beside != nil {
@@ -73,7 +80,15 @@ func (f fleet) user() string {
 	return f.name()
 }
 
-func (f fleet) produces() bool { return f.direction == "produce" }
+// partitions returns those of its topic. With one, a device's backlog is one request.
+func (f fleet) partitions() int32 {
+	if f.direction == "upload" {
+		return 1
+	}
+	return 3
+}
+
+func (f fleet) produces() bool { return f.direction != "fetch" }
 
 func (f fleet) command(to target) *exec.Cmd {
 	topic := backlogTopic

@@ -84,7 +84,7 @@ func measure(t *testing.T, to target, fleets []fleet) []*outcome {
 	}
 	for _, f := range fleets {
 		if f.produces() {
-			harness.CreateTopic(t, []string{to.plain}, f.name(), 3, nil)
+			harness.CreateTopic(t, []string{to.plain}, f.name(), f.partitions(), nil)
 		}
 	}
 	outcomes := make([]*outcome, len(fleets))

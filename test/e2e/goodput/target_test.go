@@ -56,7 +56,7 @@ func writeFile(t *testing.T, name, text string) string {
 	return path
 }
 
-// limitFlags returns the flags that define the fleets' users and limits.
+// limitFlags returns the flags that define the fleets' users and limits, and the broker's memory.
 func limitFlags(t *testing.T, fleets []fleet) []string {
 	var users, quotas, pools []string
 	for _, user := range usersOf(fleets) {
@@ -72,6 +72,7 @@ func limitFlags(t *testing.T, fleets []fleet) []string {
 	}
 	policy := fmt.Sprintf("version: 1\nquotas: [%s]\npools: [%s]", strings.Join(quotas, ","), strings.Join(pools, ","))
 	return []string{
+		"--memory-limit=512MiB", // the chart's default
 		"--sasl-enabled-mechanisms=PLAIN",
 		"--credentials-file=" + writeFile(t, "credentials.json", `{"users":[`+strings.Join(users, ",")+"]}"),
 		"--quota-policy-file=" + writeFile(t, "policy.yaml", policy),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -9,7 +10,13 @@ import (
 
 func newFranzClient(o options, more ...kgo.Opt) *kgo.Client {
 	login := plain.Auth{User: o.user, Pass: o.user}.AsMechanism()
-	return must(kgo.NewClient(append(more, kgo.SeedBrokers(o.server), kgo.SASL(login), kgo.DialTLSConfig(o.tls))...))
+	dial := kgo.DialTLSConfig(o.tls)
+	if o.dialer != nil && o.tls != nil {
+		dial = kgo.Dialer((&tls.Dialer{NetDialer: o.dialer, Config: o.tls}).DialContext)
+	} else if o.dialer != nil {
+		dial = kgo.Dialer(o.dialer.DialContext)
+	}
+	return must(kgo.NewClient(append(more, kgo.SeedBrokers(o.server), kgo.SASL(login), dial)...))
 }
 
 func newFranzSender(o options) sender {

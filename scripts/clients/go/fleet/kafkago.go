@@ -8,10 +8,11 @@ import (
 )
 
 func newKafkaGoSender(o options) sender {
-	writer := &kafka.Writer{
-		Addr: kafka.TCP(o.server), Topic: o.topic, RequiredAcks: kafka.RequireAll,
-		Transport: &kafka.Transport{TLS: o.tls, SASL: plain.Mechanism{Username: o.user, Password: o.user}},
+	transport := &kafka.Transport{TLS: o.tls, SASL: plain.Mechanism{Username: o.user, Password: o.user}}
+	if o.dialer != nil {
+		transport.Dial = o.dialer.DialContext
 	}
+	writer := &kafka.Writer{Addr: kafka.TCP(o.server), Topic: o.topic, RequiredAcks: kafka.RequireAll, Transport: transport}
 	return func(values [][]byte) error {
 		var messages []kafka.Message
 		for _, value := range values {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 const (
 	calls          = 4
 	recordsPerCall = 50
+	backlogRecords = 60 // of a device
 	recordBytes    = 10_000
 	numberBytes    = 8
 )
@@ -27,6 +29,7 @@ type options struct {
 	server, topic string
 	user          string      // also the password and the group
 	tls           *tls.Config // nil for plaintext
+	dialer        *net.Dialer // nil for the library's own
 }
 
 // sender writes records and waits for their acknowledgements.
@@ -43,7 +46,7 @@ var libraries = map[string]struct {
 
 func main() {
 	if len(os.Args) != 8 || libraries[os.Args[1]].consume == nil {
-		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch SERVER TOPIC USER CLIENTS CA_FILE")
+		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch|upload SERVER TOPIC USER CLIENTS CA_FILE")
 	}
 	library, direction := libraries[os.Args[1]], os.Args[2]
 	o := options{server: os.Args[3], topic: os.Args[4], user: os.Args[5]}
@@ -57,9 +60,13 @@ func main() {
 	for client := range must(strconv.Atoi(os.Args[6])) {
 		o := o
 		o.user = strings.Replace(o.user, "#", strconv.Itoa(client), 1)
-		if direction == "produce" {
-			clients.Go(func() { produce(library.newSender(o), client) })
-		} else {
+		switch direction {
+		case "produce":
+			clients.Go(func() { produce(library.newSender(o), client, calls, recordsPerCall) })
+		case "upload":
+			o.dialer = slowUplink()
+			clients.Go(func() { produce(library.newSender(o), client, 1, backlogRecords) })
+		default:
 			clients.Go(func() { library.consume(o) })
 		}
 	}
@@ -67,7 +74,7 @@ func main() {
 	fmt.Println("done")
 }
 
-func produce(send sender, client int) {
+func produce(send sender, client, calls, recordsPerCall int) {
 	for call := range calls {
 		values := make([][]byte, recordsPerCall)
 		for i := range values {

@@ -13,6 +13,8 @@ func saramaConfig(o options) *sarama.Config {
 	config.Net.SASL.Password = o.user
 	config.Net.TLS.Enable = o.tls != nil
 	config.Net.TLS.Config = o.tls
+	config.Net.Proxy.Enable = o.dialer != nil
+	config.Net.Proxy.Dialer = o.dialer
 	config.Producer.Return.Successes = true // changes only what the application is told
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	return config

@@ -1,0 +1,110 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/test/harness"
+	"kaasd/test/harness/container"
+	"kaasd/test/harness/link"
+	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
+)
+
+// devices need 5 s each on their own links. The memory for Produce holds a dozen of their requests, and kafka-go
+// gives up after 10 s.
+func devices(library string) fleet {
+	return fleet{library: library, direction: "upload", limit: "none", size: 200}
+}
+
+func checkStoredOnce(t *testing.T, to target, f fleet) {
+	o := measure(t, to, []fleet{f})[0]
+	if missing := o.missing(f.records()); missing+o.copies+len(o.errors) > 0 {
+		t.Errorf("got %d missing records, %d copies and %d errors, want none", missing, o.copies, len(o.errors))
+	}
+}
+
+func TestDevicesWithSeparateLinks(t *testing.T) {
+	f := devices("kafka-go")
+	checkStoredOnce(t, runSingleNode(t, nearby, []fleet{f}), f)
+}
+
+func TestDevicesOfEachKind(t *testing.T) {
+	soak.Only(t)
+	manyUsers := devices("kafka-go")
+	manyUsers.manyUsers = true
+	for _, tt := range []struct {
+		name  string
+		fleet fleet
+		start starter
+	}{
+		{"franz-go", devices("franz-go"), runSingleNode},
+		{"sarama", devices("sarama"), runSingleNode},
+		{"200-users", manyUsers, runSingleNode},
+		{"cluster", devices("kafka-go"), runClusterWithTLS},
+		{"apache", devices("kafka-go"), runKafka},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			checkStoredOnce(t, tt.start(t, nearby, []fleet{tt.fleet}), tt.fleet)
+		})
+	}
+}
+
+// runFastFleet starts 200 producers of another tenant, and returns when their buffers have had time to grow.
+func runFastFleet(t *testing.T, to target) {
+	batch := container.Batch(t, "none", 900, 925)
+	load := container.StartLoad(t, to.plain, nil, container.Clients{ID: container.Busy, Connections: 200, Batch: batch})
+	load.Measure(3 * time.Second)
+	t.Cleanup(func() {
+		if r := load.Measure(0)[container.Busy]; r.Err != nil {
+			t.Errorf("the fast fleet: %v", r.Err)
+		}
+	})
+}
+
+func TestDevicesBesideAFastFleet(t *testing.T) {
+	soak.Only(t)
+	f := devices("kafka-go")
+	to := runSingleNode(t, nearby, []fleet{f})
+	runFastFleet(t, to)
+	checkStoredOnce(t, to, f)
+}
+
+// leaveDistantFleet lets 100 producers of another tenant write 2 MB each across a link. They stay connected.
+func leaveDistantFleet(t *testing.T, to target, far *link.Link, f fleet) {
+	harness.CreateTopic(t, []string{to.plain}, f.name(), 1, nil)
+	var writing errgroup.Group
+	for range 100 {
+		client := dialAcross(t, far, to, f, kgo.DefaultProduceTopic(f.name()))
+		record := func() *kgo.Record { return &kgo.Record{Value: numberedValue(0, 900_000)} }
+		writing.Go(func() error { return client.ProduceSync(t.Context(), record(), record()).FirstErr() })
+	}
+	harness.Must(t, writing.Wait())
+}
+
+// dialAcross returns a client that logs in as the user of f.
+func dialAcross(t *testing.T, far *link.Link, to target, f fleet, option kgo.Opt) *kgo.Client {
+	dial := func(_ context.Context, _, address string) (net.Conn, error) { return far.Dial(address) }
+	login := plain.Auth{User: f.user(), Pass: f.user()}.AsMechanism()
+	return newClient(t, target{plain: to.login}, option, kgo.Dialer(dial), kgo.SASL(login))
+}
+
+func TestDevicesAfterADistantFleet(t *testing.T) {
+	soak.Only(t)
+	if !sandbox.Enter(t) {
+		return
+	}
+	far := link.New(t, link.Options{RoundTrip: 80 * time.Millisecond})
+	f, earlier := devices("kafka-go"), producers("earlier", "none")
+	to := runSingleNode(t, across(far), []fleet{f, earlier})
+	leaveDistantFleet(t, to, far, earlier)
+	checkStoredOnce(t, to, f)
+}
