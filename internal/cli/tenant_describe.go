@@ -175,7 +175,7 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		rows = append(rows, []string{r.Quota, formatRate(r.Quota, r.Rate), allowed, cmp.Or(strings.Join(state, "; "), "-")})
 	}
 	if w := s.Waiting; w.Share > 0 {
-		rows = append(rows, []string{w.For, "-", "-", "waiting " + formatShare(w.Share) + " of the time"})
+		rows = append(rows, []string{w.What(), "-", "-", "waiting " + formatShare(w.Share) + " of the time"})
 	}
 	for _, r := range s.Resources {
 		format := func(n int64) string {
@@ -247,7 +247,7 @@ func tenantApplicationRows(s tenantadmin.Status) [][]string {
 			state = append(state, lastThrottled(*a.LastThrottledAt))
 		}
 		if w := a.Waiting; w.Share > 0 {
-			state = append(state, "waiting "+formatShare(w.Share)+" for the broker's "+w.For)
+			state = append(state, "waiting "+formatShare(w.Share)+" for the broker's "+w.What())
 		}
 		rows = append(rows, []string{
 			applicationName(a.Application), a.User, strconv.Itoa(a.Clients),

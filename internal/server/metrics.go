@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kaasd/internal/limit/process"
 	"kaasd/internal/metric"
 )
 
@@ -54,4 +55,13 @@ func newMetrics(reg prometheus.Registerer, listeners []Listener) []metrics {
 		}
 	}
 	return all
+}
+
+// registerCPU registers what the kernel allows and denies the process.
+func registerCPU(reg prometheus.Registerer, p *process.Process) {
+	f := metric.With(reg)
+	f.GaugeFunc("kaasd_cpu_limit_cores", "CPU limit of the broker's container, or 0 without one.",
+		func() float64 { return p.Limit().Cores })
+	f.CounterFunc("kaasd_cpu_denied_seconds_total", "Time in which threads were ready to run and got no core, summed over threads.",
+		func() float64 { return p.Denied().Seconds() })
 }

@@ -44,7 +44,7 @@ func (r Row) cells(now time.Time) map[string]string {
 		cells["BY"] = cells["NAME"]
 	}
 	if w := r.Waiting; w.Share > 0 {
-		cells["WAITING"] = formatPercent(w.Share) + " " + w.For
+		cells["WAITING"] = formatPercent(w.Share) + " " + w.What()
 	}
 	if r.unmeasured {
 		cells["LIMIT"], cells["RATE"] = "", ""

@@ -66,16 +66,18 @@ func TestUsageNamesAWait(t *testing.T) {
 		{User: "shop", ClientID: "a", Produce: writes, Waiting: turns.Waiting{For: "disk", Share: 0.8}},
 		{User: "shop", ClientID: "b", Produce: writes},
 		{User: "shop", ClientID: "c", Waiting: turns.Waiting{For: "cpu", Share: 0.3}},
+		{User: "shop", ClientID: "d", Waiting: turns.Waiting{For: "cpu", Share: 0.3, CPULimit: 0.5}},
 	}
 	v := &view{Options: Options{Sort: "user", Limit: 20}}
 	v.update(s)
 	want := []string{
-		"USAGE    USER  CLIENT-ID  LIMIT  RATE       THROTTLED  WAITING   TOTAL  MUTED",
-		"produce  shop  a          none   1.0 KiB/s  0%         80% disk  0      0",
-		"produce  shop  b          none   1.0 KiB/s  0%         -         0      0",
-		"request  shop  c          -      -          0%         30% cpu   0      0",
+		"USAGE    USER  CLIENT-ID  LIMIT  RATE       THROTTLED  WAITING        TOTAL  MUTED",
+		"produce  shop  a          none   1.0 KiB/s  0%         80% disk       0      0",
+		"produce  shop  b          none   1.0 KiB/s  0%         -              0      0",
+		"request  shop  c          -      -          0%         30% cpu        0      0",
+		"request  shop  d          -      -          0%         30% cpu limit  0      0",
 	}
-	if diff := cmp.Diff(want, v.report().Lines(80)); diff != "" {
+	if diff := cmp.Diff(want, v.report().Lines(85)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -156,6 +156,9 @@ export function bar(use, own) {
   return h("svg", attributes, ...[use, own].map((part) => h("rect", { width: `${Math.min(100, part * 100)}%`, height: "100%", rx: 2.5 })));
 }
 
+/** @param {Waiting} waiting */
+export const waitCause = (waiting) => (waiting.cpu_limit_cores ? "cpu limit" : waiting.for);
+
 /**
  * Shows a rejection, or the share of time throttled or waiting, or else the excess over a limit in observe mode.
  * @param {Record<Direction, Traffic> & {throttled_share?: number, waiting?: Waiting, rejected?: Rejection}} usage
@@ -163,7 +166,7 @@ export function bar(use, own) {
 export function stateBadge({ produce, fetch, throttled_share, waiting, rejected }) {
   if (rejected) return badge("Rejected", "bad");
   const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
-  if (waiting && waiting.share > share) return badge(`Waiting ${percent(waiting.share)} for ${waiting.for}`, "warn");
+  if (waiting && waiting.share > share) return badge(`Waiting ${percent(waiting.share)} for ${waitCause(waiting)}`, "warn");
   if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");
   const excess = produce.observed_excess_rate + fetch.observed_excess_rate;
   if (excess > 0) return badge(`Observed ${rate(excess)} over`, "info");

@@ -218,19 +218,31 @@ export async function fillingDisk(page) {
 
 /** @param {import("playwright-core").Page} page */
 export async function waitingClient(page) {
+  await showsWait(page, { for: "disk", share: 0.8 }, "disk", "disk. A higher quota");
+  const limited = { for: "cpu", share: 0.8, cpu_limit_cores: 0.5 };
+  await showsWait(page, limited, "cpu limit", "CPU, because the container has reached its CPU limit of 0.5 cores");
+}
+
+/**
+ * @param {import("playwright-core").Page} page
+ * @param {object} waiting
+ * @param {string} cause
+ * @param {string} advice
+ */
+async function showsWait(page, waiting, cause, advice) {
   await page.route(/v1\/usage/, async (route) => {
     const json = await (await route.fetch()).json();
     for (const client of json.clients ?? []) {
-      if (client.user === "alice") Object.assign(client, { throttled_share: 0, waiting: { for: "disk", share: 0.8 } });
+      if (client.user === "alice") Object.assign(client, { throttled_share: 0, waiting });
     }
     await route.fulfill({ json });
   });
   await openView(page, "Tenants");
-  await shows(page, "#tenant-table tr", /^alice user in no pool Waiting 80% for disk/);
+  await shows(page, "#tenant-table tr", new RegExp(`^alice user in no pool Waiting 80% for ${cause}`));
   await openView(page, "Clients");
-  await shows(page, ROWS, /^billing alice Waiting 80% for disk/);
+  await shows(page, ROWS, new RegExp(`^billing alice Waiting 80% for ${cause}`));
   await page.click(`${ROWS}:has-text("billing") .sparkline`);
-  await shows(page, "dialog .advice", /^It waits 80% of the time for the broker's disk/);
+  await shows(page, "dialog .advice", new RegExp(`^It waits 80% of the time for the broker's ${advice}`));
   await closeDetail(page);
   await page.unrouteAll({ behavior: "wait" });
 }

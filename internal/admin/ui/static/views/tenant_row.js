@@ -5,7 +5,7 @@
 import { limitName, mainQuota } from "../advice.js";
 import { percent, rate } from "../format.js";
 import { tenantKey } from "../history.js";
-import { NEAR_LIMIT, sharedBar, usageBar } from "../widgets.js";
+import { NEAR_LIMIT, sharedBar, usageBar, waitCause } from "../widgets.js";
 import { resourceName } from "./holdings.js";
 
 /** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share, retention?: TotalRetention}} TenantRow */
@@ -78,7 +78,7 @@ export function worstState(tenant) {
   if (holding?.rejected_by) return { rank: 5, text: "Rejected", tone: "bad", cause: resourceName(holding) };
   if (usage?.rejected) return { rank: 5, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
   if (usage?.waiting && usage.waiting.share > usage.throttled_share) {
-    return { rank: 4, text: `Waiting ${percent(usage.waiting.share)}`, tone: "warn", cause: `for ${usage.waiting.for}` };
+    return { rank: 4, text: `Waiting ${percent(usage.waiting.share)}`, tone: "warn", cause: `for ${waitCause(usage.waiting)}` };
   }
   if (usage && usage.throttled_share > 0) {
     return { rank: 4, text: `Throttled ${percent(usage.throttled_share)}`, tone: "warn", cause: throttleCause(usage) };
