@@ -159,8 +159,7 @@ persistence:
   storageClass: ""
 
 # The broker sizes its memory budgets by the limit.
-# Tenants share a saturated CPU fairly only on whole cores that the broker really gets.
-# For two, request cpu: 2 and add {name: GOMAXPROCS, value: "2"} to env.
+# On a busy node, it gets only the CPU that it requests. Raise that for a broker with much traffic.
 resources:
   requests: {cpu: 100m, memory: 512Mi}
   limits: {memory: 512Mi}
