@@ -1,7 +1,6 @@
 package limit
 
 import (
-	"runtime"
 	"sync"
 	"weak"
 )
@@ -58,8 +57,7 @@ func (l *FreeList[T]) Put(value *T) {
 	l.recent = append(l.recent, value)
 	if !l.watching {
 		l.watching = true
-		// The object is garbage at once. It is a pointer, so that it shares its allocation with no other.
-		runtime.AddCleanup(new(*byte), (*FreeList[T]).age, l)
+		afterCollection((*FreeList[T]).age, l)
 	}
 }
 
