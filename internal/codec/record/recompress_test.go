@@ -47,3 +47,17 @@ func TestRecompressedBatchWaitsForTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestRecompressionLeavesLittleGarbage(t *testing.T) {
+	const size = 1_000_000
+	chunk := make([]byte, size/50)
+	b := limitedBuffer{keep: onePassGrowth, limit: onePassGrowth}
+	got := allocated(func() {
+		for b.size < size {
+			_, _ = b.Write(chunk)
+		}
+	})
+	if len(b.bytes) != size || got > 3*size {
+		t.Errorf("allocated %d bytes for a result of %d, want at most three times %d", got, len(b.bytes), size)
+	}
+}
