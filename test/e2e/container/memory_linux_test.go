@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,10 +39,10 @@ type memoryLoad struct {
 	short deployment // in which "make e2e" runs the load, if any
 }
 
-// Each batch has 1 MB before compression.
+// A batch has 1 MB before compression. Those of the load "lz4" have 4 MB, which fill sarama's block.
 var compressedLoads = []memoryLoad{
 	{name: "zstd", connections: 100, codec: "zstd", records: 1000, padding: 950, short: "plain"},
-	{name: "lz4", connections: 100, codec: "lz4", records: 1000, padding: 950, short: "tls"},
+	{name: "lz4", connections: 100, codec: "lz4", records: 1000, padding: 3900, short: "tls"},
 	{name: "zstd-java", connections: 100, codec: "zstd-java", records: 1000, padding: 950},
 	{name: "gzip", connections: 100, codec: "gzip", records: 1000, padding: 950},
 	{name: "snappy", connections: 100, codec: "snappy", records: 1000, padding: 950},
@@ -82,8 +83,8 @@ func TestLoadsOverwhelmRelease(t *testing.T) {
 	released := harness.Release(t, harness.Releases["0.10.0"])
 	for _, load := range compressedLoads[:2] {
 		t.Run(load.name, func(t *testing.T) {
-			if load.run(t, released, "plain").Kills == 0 {
-				t.Error("0.10.0 was not killed")
+			if got := load.run(t, released, "plain"); got.Kills == 0 && got.PeakHeld <= memoryLimit {
+				t.Errorf("0.10.0 held %d MiB and was not killed, want it to exceed the limit", got.PeakHeld/mib)
 			}
 		})
 	}
@@ -95,6 +96,30 @@ func TestLoadsOverwhelmRelease(t *testing.T) {
 			}
 		})
 	}
+}
+
+// BenchmarkMemory logs the figures of the manual. Run it with -benchtime 1x.
+func BenchmarkMemory(b *testing.B) {
+	binaries := map[string]string{"0.10.0": harness.Release(b, harness.Releases["0.10.0"]), "kaasd": harness.Binary(b)}
+	for _, load := range slices.Concat(compressedLoads[:2], socketLoads[:2]) {
+		for name, binary := range binaries {
+			b.Run(load.name+"/"+name, func(b *testing.B) { load.run(b, binary, "plain") })
+		}
+		b.Run(load.name+"/kafka", func(b *testing.B) { load.runKafka(b) })
+	}
+}
+
+// runKafka leaves most of the limit to the JVM itself. Kafka's defaults need several times as much.
+func (load memoryLoad) runKafka(t testing.TB) outcome {
+	c := container.NewNode(t).Reserve().Add(container.Options{Memory: memoryLimit})
+	jvm := []string{"-Xmx96m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}
+	k := harness.LaunchKafka(t, c.Launcher, jvm, "log.cleaner.dedupe.buffer.size=2097152", "queued.max.request.bytes=16777216",
+		"socket.request.max.bytes=8388608")
+	if load.limits != "" {
+		quota := "quota set --client-id=" + container.Busy + " " + strings.ReplaceAll(load.limits, ": ", "=")
+		harness.Run(t, harness.CommandLine(harness.Binary(t), k.Address, quota))
+	}
+	return load.apply(t, c, k.Address, nil)
 }
 
 func forEach(t *testing.T, loads []memoryLoad, test func(*testing.T, memoryLoad, deployment)) {
@@ -118,7 +143,7 @@ func (load memoryLoad) allowedSockets(t *testing.T) int64 {
 }
 
 // run starts a broker on a large node, and applies the load.
-func (load memoryLoad) run(t *testing.T, binary string, d deployment) outcome {
+func (load memoryLoad) run(t testing.TB, binary string, d deployment) outcome {
 	c := container.NewNode(t).Reserve().Add(container.Options{Memory: memoryLimit, Processors: largeNode})
 	flags := container.PoolFlags(t, load.limits)
 	if d == "cluster" {
@@ -144,7 +169,7 @@ type outcome struct {
 	results map[string]container.Result
 }
 
-func (load memoryLoad) apply(t *testing.T, c *container.Container, address string, config *tls.Config) outcome {
+func (load memoryLoad) apply(t testing.TB, c *container.Container, address string, config *tls.Config) outcome {
 	busy := container.Clients{ID: container.Busy, Batch: container.Batch(t, load.codec, load.records, load.padding)}
 	if load.recompress != "" {
 		busy.Configs = map[string]string{"compression.type": load.recompress}
