@@ -131,6 +131,9 @@
 // write only once, so an early write holds syncMu, and its error takes the log offline.
 // Internal logs and writes under FlushOS take no turns.
 //
+// Heavy early writes also flush the disk's own cache as they go (write_cache.go). That makes nothing
+// durable either. If such a flush fails, so does the next sync of each file that has been written early.
+//
 // # Lost writes
 //
 // A power failure or a restore takes acknowledged writes from the end of any log. lost.writes
@@ -182,7 +185,7 @@
 // Store.propsMu and the locks of the remover follow Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
 // come last. The backlog precedes only the locks of Store.turns. A slot of Store.turns or
-// Store.syncs is taken between Log.syncMu and Log.mu.
+// Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache follow such a slot.
 // Three paths go against this order and use TryLock: fileCache locks a segment to
 // close it, producer.Limiter locks another log to evict a producer, and a syncGroup
 // takes the syncMu of its logs while it has a slot.

@@ -124,7 +124,7 @@ func (g *syncGroup) commit() {
 	}
 	for i, l := range g.logs {
 		g.jobs[i].active.release()
-		err := cmp.Or(g.errs[i], commitErr)
+		err := cmp.Or(g.errs[i], commitErr, g.jobs[i].active.inCache.end())
 		if err != nil && l.failed.Load() == nil {
 			_ = l.failPermanently("sync", err) // the kernel may have dropped the unwritten data, so no retry is safe
 		}

@@ -1,0 +1,200 @@
+package segment
+
+import (
+	"errors"
+	"io"
+	"path"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
+	"kaasd/test/soak"
+)
+
+// The producers offer three times the disk, from a cold start.
+func TestProducerThatOutrunsACachingDiskIsSlowedEvenly(t *testing.T) {
+	soak.RacedInSoak(t)
+	for name, tt := range map[string]struct {
+		rate, deferred    float64
+		partitions        int32
+		connections, size int
+		longest           time.Duration // of a request; the disk needs connections*size/rate for one of each
+	}{
+		"large batches":           {400e6, 0.5, 8, 4, 1e6, 100 * time.Millisecond},
+		"one partition":           {100e6, 0.9, 1, 4, 1e6, 250 * time.Millisecond},
+		"a fast cache":            {100e6, 0.9, 8, 4, 1e6, 250 * time.Millisecond},
+		"no cache":                {60e6, 0, 8, 4, 1e6, 250 * time.Millisecond},
+		"many on one partition":   {100e6, 0.5, 1, 1000, 16_000, 600 * time.Millisecond},
+		"many on many partitions": {100e6, 0.5, 200, 1000, 16_000, time.Second},
+		"many connections":        {100e6, 0.9, 8, 1000, 16_000, 700 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSlowDisk(t, tt.rate, 0, func(d *slowStore) {
+				d.slow.change(func() { d.slow.deferred = tt.deferred })
+				logs := d.topic("busy", tt.partitions, storage.FlushInterval)
+				busy := d.produce(newTeam("busy"), logs, tt.connections, tt.size, 3*tt.rate)
+				time.Sleep(4 * time.Second) // the first backlog drains
+				d.between("use of the disk", d.watch(4*time.Second, busy)/tt.rate, keptBusy, 1.05)
+				d.atMost("the longest request", time.Duration(busy.ack.Load()), tt.longest)
+				d.atMost("the longest wait for a sync", max(d.slow.longestUnsynced(), d.backlog.Age()), 3*time.Second)
+			})
+		})
+	}
+}
+
+func TestDurableWriteFindsTheCacheShort(t *testing.T) {
+	onSlowDisk(t, 400e6, 0, func(d *slowStore) {
+		d.slow.change(func() { d.slow.deferred = 0.5 })
+		d.busy("busy", 1, 1200e6)
+		time.Sleep(3 * time.Second)
+		durable := newTeam("durable")
+		d.produce(durable, d.topic("durable", 1, storage.FlushAlways), 1, 1000, 1400) // too rare to keep it short
+		d.watch(5*time.Second, durable)
+		d.atMost("a durable ack", time.Duration(durable.ack.Load()), 120*time.Millisecond)
+	})
+}
+
+func TestTenantThatSlowsDownWaitsNoMore(t *testing.T) {
+	for _, partitions := range []int32{1, 8} {
+		onSlowDisk(t, 100e6, 0, func(d *slowStore) {
+			busy := d.busy("busy", partitions, 200e6)
+			time.Sleep(3 * time.Second)
+			d.slow.change(func() { d.slow.rate = 300e6 })
+			time.Sleep(3 * time.Second)
+			if busy.waits.Swap(0) == 0 {
+				d.t.Error("the tenant has not waited for the slow disk")
+			}
+			d.watch(3*time.Second, busy)
+			d.neverWaited(busy)
+		})
+	}
+}
+
+func TestOnlyHeavyEarlyWritesFlushTheCache(t *testing.T) {
+	for name, tt := range map[string]struct {
+		flush storage.Flush
+		rate  float64
+		want  bool
+	}{
+		"busy":             {storage.FlushInterval, 120e6, true},
+		"quiet":            {storage.FlushInterval, 5e6, false},
+		"log.flush=always": {storage.FlushAlways, 120e6, false},
+		"log.flush=os":     {storage.FlushOS, 120e6, false},
+	} {
+		onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+			logs := d.topic("events", 2, tt.flush)
+			var flushed atomic.Bool
+			d.slow.onFlush = func(name string) error {
+				flushed.Store(true)
+				if dir := path.Dir(name); dir != logs[0].dir() && dir != logs[1].dir() {
+					d.t.Errorf("flushed through %s, which may be on another disk than the logs", name)
+				}
+				return nil
+			}
+			d.watch(5*time.Second, d.produce(newTeam("shop"), logs, 8, 1e6, tt.rate))
+			if got := flushed.Load(); got != tt.want {
+				d.t.Errorf("%s: got flushes=%t, want %t", name, got, tt.want)
+			}
+		})
+	}
+}
+
+func noPeriodicSyncs(o *Options) { o.FlushInterval = 30 * time.Second }
+
+func TestFlushOfTheCacheMakesNothingDurable(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		var flushed atomic.Bool
+		d.slow.onFlush = func(string) error {
+			flushed.Store(true)
+			return nil
+		}
+		l := d.topic("busy", 1, storage.FlushInterval)[0]
+		d.appendMiB(l, newTeam("busy").writer, 20)
+		time.Sleep(time.Second)
+		if point, age := l.currentEntry().recoveryPoint, d.backlog.Age(); !flushed.Load() || point != 0 || age != time.Second {
+			d.t.Errorf("got flushes=%t, the recovery point %d and the age %v, want true, 0 and 1s", flushed.Load(), point, age)
+		}
+	}, noPeriodicSyncs)
+}
+
+// failNextFlush makes a new log flush the cache, which reports an error after 200 ms. As on Linux, later calls
+// succeed. It returns once the flush has begun.
+func (d *slowStore) failNextFlush() *Log {
+	var reported atomic.Bool
+	begun := make(chan struct{})
+	d.slow.onFlush = func(string) error {
+		if reported.Swap(true) {
+			return nil
+		}
+		close(begun)
+		time.Sleep(200 * time.Millisecond)
+		return errInjected
+	}
+	l := d.topic("flusher", 1, storage.FlushInterval)[0]
+	d.appendMiB(l, newTeam("flusher").writer, 12)
+	<-begun
+	return l
+}
+
+func TestFailedFlushFailsTheLogsThatWereInTheCache(t *testing.T) {
+	for name, sync := range map[string]func(*Log){
+		"alone": func(l *Log) { _ = l.sync(true) },
+		"in a group": func(l *Log) {
+			group := syncGroup{store: l.store}
+			if group.add(l) {
+				group.commit()
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+				d.journal = slowJournal{io.NopCloser(nil)}
+				logs, writer := d.topic("shop", 3, storage.FlushInterval), newTeam("shop").writer
+				cached, synced, later := logs[0], logs[1], logs[2]
+				writeEarly := func(l *Log) {
+					d.appendMiB(l, writer, 1)
+					l.writeEarly(writer)
+				}
+				for _, l := range logs {
+					writeEarly(l)
+					must(d.t, l.sync(true))
+				}
+				writeEarly(cached)
+				flusher := d.failNextFlush()
+				sync(cached) // its fsync ends before the flush
+				time.Sleep(time.Second)
+				appendBatch(d.t, synced, batch(1, 0, "x"))
+				writeEarly(later)
+				for l, want := range map[*Log]error{flusher: errInjected, cached: errInjected, synced: nil, later: nil} {
+					if err := l.Sync(d.ctx); !errors.Is(err, want) {
+						d.t.Errorf("%v: got %v, want %v", l.tp, err, want)
+					}
+				}
+			}, noPeriodicSyncs)
+		})
+	}
+}
+
+func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		c := defaultConfig()
+		c.Flush = storage.FlushInterval
+		c.Compact = true
+		c.SegmentBytes = 3 << 19
+		l := openTopicOf(d.t, d.Store, nil, "compacted", 1, c)[0]
+		d.appendMiB(l, newTeam("shop").writer, 2) // seals the first segment
+		content := func(write func(record.Batch) error) ([]storage.AbortedTxn, error) {
+			err := write(batch(1, 0, strings.Repeat("x", 2<<20)))
+			d.failNextFlush()
+			return nil, err
+		}
+		err := cleanable{l}.Replace(d.ctx, []compact.Segment{{Base: 0, Next: 1}}, nil, content)
+		if !errors.Is(err, errInjected) {
+			d.t.Errorf("got %v, want the error of the flush", err)
+		}
+	}, noPeriodicSyncs)
+}
