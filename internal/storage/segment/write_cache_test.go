@@ -136,7 +136,11 @@ func (d *slowStore) failNextFlush() *Log {
 	}
 	l := d.topic("flusher", 1, storage.FlushInterval)[0]
 	d.appendMiB(l, newTeam("flusher").writer, 12)
-	<-begun
+	select {
+	case <-begun:
+	case <-time.After(time.Second):
+		d.t.Error("the cache was not flushed")
+	}
 	return l
 }
 
