@@ -100,7 +100,7 @@ func (c *writeCache) lastFailure() *failure {
 func (l *Log) flushCache() error {
 	file, err := l.store.o.FS.Open(path.Join(l.dir(), metadataFile))
 	if err != nil {
-		return nil //nolint:nilerr // the log is deleted, or descriptors are scarce, and no sync relies on a flush
+		return nil // the log is deleted, or descriptors are scarce, and no sync relies on a flush
 	}
 	defer file.Close()
 	return file.Sync()

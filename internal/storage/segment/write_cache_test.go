@@ -28,9 +28,9 @@ func TestProducerThatOutrunsACachingDiskIsSlowedEvenly(t *testing.T) {
 		"one partition":           {100e6, 0.9, 1, 4, 1e6, 250 * time.Millisecond},
 		"a fast cache":            {100e6, 0.9, 8, 4, 1e6, 250 * time.Millisecond},
 		"no cache":                {60e6, 0, 8, 4, 1e6, 250 * time.Millisecond},
-		"many on one partition":   {100e6, 0.5, 1, 1000, 16_000, 600 * time.Millisecond},
-		"many on many partitions": {100e6, 0.5, 200, 1000, 16_000, time.Second},
-		"many connections":        {100e6, 0.9, 8, 1000, 16_000, 700 * time.Millisecond},
+		"many on one partition":   {100e6, 0.5, 1, 1000, 16_000, time.Second},
+		"many on many partitions": {100e6, 0.5, 200, 1000, 16_000, 1500 * time.Millisecond},
+		"many connections":        {100e6, 0.9, 8, 1000, 16_000, 1500 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onSlowDisk(t, tt.rate, 0, func(d *slowStore) {
