@@ -43,8 +43,11 @@ func TestThrottledRsyslogFleet(t *testing.T) {
 	if !sandbox.Enter(t) {
 		return
 	}
-	// With loopback's packets of 64 KiB, a client's own kernel takes 4 MB, whatever the broker does.
-	harness.Run(t, harness.Command("sh", "-c", "PATH=$PATH:/usr/sbin:/sbin ip link set lo mtu 1500"))
+	// These are the defaults of Ethernet and Linux. Whatever the broker does, a client's own kernel takes 4 MB
+	// with loopback's packets of 64 KiB, and up to half of that with BBR.
+	harness.Run(t, harness.Command("sh", "-ec", `PATH=$PATH:/usr/sbin:/sbin
+		ip link set lo mtu 1500
+		ip route change local 127.0.0.1 dev lo table local congctl cubic`))
 	runs := []struct {
 		name, limit string
 		start       starter
@@ -65,7 +68,8 @@ func TestThrottledRsyslogFleet(t *testing.T) {
 		})
 	}
 	running.Wait()
-	// Kafka loses 0 to 155 lines from run to run. Each daemon that times out drops 30.
+	// A request waits for two rounds of the fleet, which is 59 of its 60 s, so a few daemons can time out on either
+	// broker. Kafka has lost up to 155 lines that way, and 0.10.0 loses about 1,000.
 	allowed := max(runs[0].missing, 155)
 	for _, r := range runs[1:] {
 		if r.missing > allowed {
