@@ -148,7 +148,9 @@ func TestWaitingRequestArrivesInTheKernel(t *testing.T) {
 
 func TestBufferDoesNotGrowBeforeAuthentication(t *testing.T) {
 	t.Parallel()
-	r := start(t, testOptions(), &handler{serve: acknowledge, unauthenticated: func() bool { return true }})
+	o := testOptions()
+	o.RequestMemory = 1 << 20
+	r := start(t, o, &handler{serve: acknowledge, unauthenticated: func() bool { return true }})
 	c, _ := dialServed(t, r, nil)
 	for began := time.Now(); time.Since(began) < 1500*time.Millisecond; time.Sleep(100 * time.Millisecond) {
 		c.send(padded(produceKey, 400_000))
@@ -156,6 +158,16 @@ func TestBufferDoesNotGrowBeforeAuthentication(t *testing.T) {
 	}
 	if got := r.value(socketMemory); got != 0 {
 		t.Errorf("the buffer has grown by %g bytes", got)
+	}
+
+	for range 4 {
+		stalled, _ := dialServed(t, r, nil)
+		go stalled.Write(padded(produceKey, 400_000)[:300_000])
+	}
+	eventually(t, "requests wait for memory", func() bool { return r.pools.unauthenticated.Stats().Waiting > 0 })
+	time.Sleep(500 * time.Millisecond)
+	if got := r.value(socketMemory); got != 0 {
+		t.Errorf("the buffers of waiting requests have grown by %g bytes", got)
 	}
 }
 
