@@ -20,6 +20,10 @@ const (
 	// of the smallest usual limit, and the waits of all threads only from busyCores.
 	idleCores = 0.005
 	busyCores = 0.05
+
+	// The usual processors stay unless they exceed the cores in use by minExcess. With less, a broker that shares
+	// two cores with its clients would give up one, and a tenth of its throughput, although no quiet tenant waits.
+	minExcess = 1.5
 )
 
 // Process is what CPU needs of a process.Process.
@@ -165,6 +169,9 @@ func (f *follower) govern(d demand, now time.Time) {
 		f.denied, f.deniedAt = denied, now
 	}
 	current := f.process.Processors()
+	if f.usual == 0 && float64(current)-d.running < minExcess {
+		d.waiting = 0
+	}
 	f.change(current, min(f.governor.next(current, d, now), most))
 }
 

@@ -229,6 +229,17 @@ func TestProcessorsFollowTheCores(t *testing.T) {
 	})
 }
 
+func TestTwoProcessorsStayUnlessTheyGetLittle(t *testing.T) {
+	for cores, want := range map[float64]int{0.8: 2, 0.3: 1} {
+		follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
+			c.update(func() { c.usual = 2 })
+			if got := slices.Min(c.crowd(2*time.Second, constantly(cores))); got != want {
+				t.Errorf("on %g cores: got %d processors, want %d", cores, got, want)
+			}
+		})
+	}
+}
+
 func TestProcessorsReturnWhenTheTenantsStop(t *testing.T) {
 	follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
 		c.crowd(time.Second, constantly(1))
