@@ -12,7 +12,8 @@
 //	spare     one request of a nearby client that has not been muted for   1/4
 //	          a second; or one response
 //
-// A light tenant, which holds at most a sixteenth of the budget, may use all of it.
+// A light tenant, which holds at most a sixteenth of the budget, may use all of it. While the first row is
+// refused and light tenants together hold more than a quarter, that applies only to the first row.
 //
 // Round trips bound the first row for all connections together, because their rates add up to the broker's. The
 // request that waits for memory would otherwise leave its link idle, and need all of its time once its turn comes.
@@ -24,7 +25,7 @@
 //
 //   - if its connection is muted, and it has filled up with more than its client needs;
 //   - if it has been unused for 30 s, and another has been refused;
-//   - if its tenant is not light, and a higher need than its own has been refused.
+//   - if a higher need than its own has been refused, unless its tenant is light and may use all of the budget.
 //
 // The kernel drops what arrives for a buffer that is too small, and TCP can take long to send that again. So a
 // buffer shrinks only when it is empty, or so full that its client may send nothing. It counts toward the budget
