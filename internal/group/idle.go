@@ -39,6 +39,7 @@ func (s *shard) boundIdle(now time.Time, g *group) {
 	if s.setIdleBytes(g, g.idleSize()) {
 		return
 	}
+	s.deletedIdle.Store(true)
 	if err := s.deleteGroup(now, g); err != nil {
 		s.setIdleBytes(g, 0) // so that its tenant's limits bound it
 		s.logError(now, "cannot delete an empty group; retrying at the next check", g, err)

@@ -129,3 +129,26 @@ func TestIdleGroupsAreBoundedWithoutARejection(t *testing.T) {
 		t.Errorf("got %d idle bytes after the check, want none, and the offset", got)
 	}
 }
+
+// Java's consumer rejoins after UNKNOWN_MEMBER_ID, but fails for good after GROUP_ID_NOT_FOUND.
+func TestExpiredMemberCanRejoinAGroupThatWasDeletedForRoom(t *testing.T) {
+	b := newTestBed(t)
+	heartbeat := func(memberEpoch int32) error {
+		h := &consumer.Heartbeat{Names: []string{"b"}}
+		h.Heartbeat = epoch.Heartbeat{MemberID: "m", Epoch: memberEpoch, RebalanceMs: 1000, Owned: epoch.Set{}}
+		_, err := b.ConsumerHeartbeat(t.Context(), time.Now(), "g", h, func(string) bool { return true })
+		return err
+	}
+	wantCode(t, "a group that never existed", heartbeat(1), kafka.GroupIDNotFound)
+	b.must(heartbeat(epoch.JoinEpoch))
+	b.options.idleBytes.Add(maxIdleBytes) // the short jobs of other tenants
+
+	s, later := b.shard.Load(), time.Now().Add(time.Hour)
+	g := s.find("g")
+	s.apply(later, g, func() { g.members.Expire(later) })
+	if s.find("g") != nil {
+		t.Fatal("got the group, want it deleted with its last member")
+	}
+	wantCode(t, "the expired member", heartbeat(1), kafka.UnknownMemberID)
+	b.must(heartbeat(epoch.JoinEpoch))
+}

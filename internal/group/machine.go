@@ -139,7 +139,8 @@ func heartbeatAs[M epochMachine](
 		return updateAs(ctx, c, now, name, client, convert, f)
 	}
 	err := updateAs(ctx, c, now, name, client, nil, f)
-	if c.lostWrites.Load() && kafka.CodeOf(err) == kafka.GroupIDNotFound {
+	mayBeLost := c.lostWrites.Load() || c.shard.Load().deletedIdle.Load()
+	if mayBeLost && kafka.CodeOf(err) == kafka.GroupIDNotFound {
 		return epoch.ErrUnknownMember // clients rejoin instead of failing
 	}
 	return err
