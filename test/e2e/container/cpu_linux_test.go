@@ -4,8 +4,10 @@ package container
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +19,10 @@ import (
 const (
 	manyProcessors   = 32
 	processorsMetric = "go_sched_gomaxprocs_threads"
+	measuredFor      = 3 * time.Second
+
+	// Kafka gets its CPU limit after kafkaWarmUp. Under the limit, its JVM would compile for minutes.
+	kafkaWarmUp = 10 * time.Second
 )
 
 // cpuLoad is what the tenant Busy does to a broker that is short of CPU.
@@ -186,7 +192,9 @@ func BenchmarkCPU(b *testing.B) {
 		b.Run("neighbor/"+server.name, func(b *testing.B) {
 			s := startServer(b, container.Options{Processors: manyProcessors}, server.binary, "plain")
 			load := s.startLoad(b, rivals(b)...)
-			s.warmUp(load)
+			if s.broker == nil {
+				load.Measure(kafkaWarmUp)
+			}
 			s.node.StartNeighbor(2048)
 			b.ReportMetric(100*s.measure(b, load).rivalPart(), "rival-percent")
 		})
@@ -226,9 +234,28 @@ func (load cpuLoad) measure(t testing.TB, binary string, d deployment) cpuOutcom
 		writers.Stop()
 		busy.FetchBytes = mib
 	}
-	running := s.startLoad(t, busy, container.QuietProducer(t))
-	s.warmUp(running)
-	return s.measure(t, running)
+	if s.broker == nil {
+		return s.measureKafka(t, busy)
+	}
+	return s.measure(t, s.startLoad(t, busy, container.QuietProducer(t)))
+}
+
+// measureKafka ends the flood with the measurement. Kafka's quiet producer falls ever further behind, and would
+// wait for minutes. So its waits are lower bounds.
+func (s *cpuServer) measureKafka(t testing.TB, busy container.Clients) (got cpuOutcome) {
+	flood := s.startLoad(t, busy)
+	flood.Measure(kafkaWarmUp)
+	quiet := s.startLoad(t, container.QuietProducer(t))
+	s.LimitCPU(s.limit)
+	var flooding sync.WaitGroup
+	flooding.Go(func() {
+		got.busy = flood.Measure(measuredFor)[container.Busy]
+		flood.Stop()
+	})
+	got.quiet = quiet.Measure(measuredFor)[container.Quiet]
+	flooding.Wait()
+	harness.Must(t, errors.Join(got.busy.Err, got.quiet.Err))
+	return got
 }
 
 // cpuServer is a server in a container.
@@ -275,14 +302,6 @@ func (s *cpuServer) startLoad(t testing.TB, clients ...container.Clients) *conta
 	return container.StartLoad(t, s.address, s.tls, clients...)
 }
 
-// warmUp lets Kafka's JVM compile before it gets its CPU limit, under which that would take minutes.
-func (s *cpuServer) warmUp(load *container.Load) {
-	if s.broker == nil {
-		load.Measure(10 * time.Second)
-		s.LimitCPU(s.limit)
-	}
-}
-
 func (s *cpuServer) awaitProcessors(t *testing.T, when string, atLeast float64) {
 	t.Helper()
 	harness.Eventually(t, func() error {
@@ -300,7 +319,7 @@ func (s *cpuServer) measure(t testing.TB, load *container.Load) cpuOutcome {
 	start := time.Now()
 	before, err := s.process.Usage()
 	harness.Must(t, err)
-	results := load.Measure(3 * time.Second)
+	results := load.Measure(measuredFor)
 	after, err := s.process.Usage()
 	harness.Must(t, err)
 	got := cpuOutcome{
