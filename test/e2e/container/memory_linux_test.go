@@ -88,7 +88,8 @@ func TestLoadsOverwhelmRelease(t *testing.T) {
 			}
 		})
 	}
-	for _, load := range socketLoads[:2] {
+	// Under the first load, 0.10.0 exceeds the budget too narrowly for a test.
+	for _, load := range socketLoads[1:] {
 		t.Run(load.name, func(t *testing.T) {
 			got := load.run(t, released, "plain")
 			if allowed := load.allowedSockets(t); got.Kills == 0 && got.PeakSockets <= allowed {

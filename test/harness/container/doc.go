@@ -11,6 +11,6 @@
 //	p99 := load.Measure(3 * time.Second)[container.Quiet].Wait(0.99)
 //
 // The package needs Linux, and the right to create cgroups. Version 2 gives controllers only to the
-// children of the root, or of a cgroup without processes. So there, the test must run in the root cgroup,
-// or be the only process of its own. Otherwise NewNode skips it.
+// children of the root, or of a cgroup without processes. So there, run the test in the root cgroup.
+// If NewNode gets no controllers, it skips the test.
 package container
