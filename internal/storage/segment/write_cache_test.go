@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/test/soak"
@@ -72,6 +73,42 @@ func TestTenantThatSlowsDownWaitsNoMore(t *testing.T) {
 			d.neverWaited(busy)
 		})
 	}
+}
+
+// The bursts use half of the disk, and each fits the tenant's backlog.
+func TestBurstsAfterABackfillWaitNoMore(t *testing.T) {
+	onSlowDisk(t, 100e6, 0, func(d *slowStore) {
+		logs := d.topic("shop", maxFlushPhases, storage.FlushInterval) // so that some are always unsynced
+		writer := newTeam("shop").writer
+		b := batch(1, 0, strings.Repeat("x", 1e6))
+		var flow turns.Flow
+		burst := func(requests int) (waits int) {
+			next := time.Now().Add(400 * time.Millisecond)
+			for i := range requests {
+				turn, done := d.AdmitProduce(writer, &flow, len(b))
+				if turn != nil {
+					waits++
+					<-turn
+				}
+				_, err := logs[i%len(logs)].AppendWith(b, noon, storage.AppendOptions{Writer: writer})
+				must(d.t, err)
+				if done != nil {
+					done()
+				}
+				time.Sleep(time.Millisecond)
+			}
+			time.Sleep(time.Until(next))
+			return waits
+		}
+		if burst(300) == 0 {
+			d.t.Error("the backfill has not waited for the disk")
+		}
+		for i := range 15 {
+			if waits := burst(20); i >= 5 && waits > 0 {
+				d.t.Errorf("burst %d waited %d times, want no wait", i, waits)
+			}
+		}
+	})
 }
 
 func TestOnlyHeavyEarlyWritesFlushTheCache(t *testing.T) {
