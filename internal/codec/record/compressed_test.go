@@ -58,7 +58,7 @@ func allocated(f func()) uint64 {
 
 func checkSlotsReleased(t *testing.T) {
 	t.Helper()
-	if pooledSlots.Free() != pooledDecoders() || oversizedSlot.Free() != 1 {
+	if slotsFor(smallBatch+1).Free() != pooledDecoders() || oversizedSlot.Free() != 1 {
 		t.Fatal("a decoder slot was not released")
 	}
 }
