@@ -47,6 +47,9 @@ func (c *writeCache) add(bytes int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	tooSlow := !c.isFull() && time.Since(c.since) > flushWindow
+	if c.bytes > 0 && tooSlow {
+		c.rate = 0 // a disk that has become much slower would never reach the old amount
+	}
 	if c.bytes == 0 || tooSlow {
 		c.bytes = 0
 		c.since = time.Now()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -238,4 +239,27 @@ func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {
 			d.t.Errorf("got %v, want the error of the flush", err)
 		}
 	}, noPeriodicSyncs)
+}
+
+func TestCacheIsStillFlushedAfterTheDiskHasSlowedDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := writeCache{flushing: make(orderedMutex, 1)}
+		flushesIn10s := func(mibPerSecond time.Duration) (flushes int) {
+			for range 10 * mibPerSecond {
+				time.Sleep(time.Second / mibPerSecond)
+				_ = c.flushIfFull(1<<20, func() error {
+					flushes++
+					return nil
+				})
+			}
+			return flushes
+		}
+		flushesIn10s(1000)
+		if got := flushesIn10s(20); got < 20 {
+			t.Errorf("got %d flushes for 200 MiB, want about one for each 8 MiB", got)
+		}
+		if got := flushesIn10s(4); got > 1 {
+			t.Errorf("got %d flushes for slow writes, want at most that of the earlier ones", got)
+		}
+	})
 }
