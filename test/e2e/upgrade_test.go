@@ -190,13 +190,19 @@ func (s *site) rollBackUntilNewFormat(tr *traffic, release released.Release, old
 		refusal = `meta.properties: unsupported version "6"`
 		s.stop()
 	}
-	expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
-		p, err := harness.StartBroker(s.command(old, "start"))
-		if err == nil {
-			p.Kill()
-		}
-		return err
-	})
+	if release.Since("0.10.0") { // it reads all formats
+		resumeWith(old)
+		s.checkTenants(old, tenants)
+		s.stop()
+	} else {
+		expectRefusal(t, filepath.Join(s.dir, "vol"), refusal, func() error {
+			p, err := harness.StartBroker(s.command(old, "start"))
+			if err == nil {
+				p.Kill()
+			}
+			return err
+		})
+	}
 	resumeWith(current)
 	s.checkTenants(current, tenants)
 }
