@@ -4,7 +4,7 @@
 // A fleet is one process with many clients of one library. The programs are in testdata and in
 // scripts/clients/go/fleet, and take these arguments:
 //
-//	produce|fetch|upload SERVER TOPIC USER CLIENTS CA_FILE
+//	produce|fetch|upload|backfill SERVER TOPIC USER CLIENTS CA_FILE
 //
 // The clients log in with PLAIN. USER is also their password and their group. An empty CA_FILE turns
 // TLS off. Consumers start at the oldest record, and kafka-go asks for acknowledgements. All other
@@ -16,12 +16,18 @@
 // Only the Go libraries have upload. Each client is then a device with an uplink of 1 Mbit/s, which sends 60
 // records at once, as after an outage. That needs Linux.
 //
+// Only kafka-go has backfill. Each client then sends 100 records ten times, with zstd. They are mostly zeros.
+//
 // A program prints these lines:
 //
-//	ready         its runtime is loaded; the clients begin when its input is closed
-//	read NUMBER   a consumer has got a record
-//	error TEXT    the library has returned an error to the application
-//	done          all producers have finished
+//	ready                           its runtime is loaded; the clients begin when its input is closed
+//	read NUMBER                     a consumer has got a record
+//	acked FIRST COUNT NANOSECONDS   a producer of a Go library has sent these records without an error
+//	error TEXT                      the library has returned an error to the application
+//	done                            all producers have finished
 //
 // One fleet consists of rsyslog daemons, which scripts/install-soak.sh provides. Each kaasd has memory.limit=512MiB.
+//
+// TestMixedLoad runs several of these fleets and other tenants at once in a container, on the newest release and
+// on the current code. It needs the right to create cgroups.
 package goodput

@@ -25,6 +25,7 @@ const (
 	clients     = 48
 	perClient   = 200
 	perDevice   = 60
+	perBackfill = 1000
 	records     = clients * perClient
 	recordBytes = 10_000
 	numberBytes = 8
@@ -36,12 +37,14 @@ const (
 // fleet is the clients that share one limit.
 type fleet struct {
 	library   string
-	direction string // produce, upload or fetch
+	direction string // produce, upload, backfill or fetch
 	limit     string // quota, tenant or none
 
 	size      int    // the number of clients, if it is not the usual one
 	beside    *fleet // if set, it shares the user and the limit of that fleet
 	manyUsers bool   // each client has its own user
+	tenant    string // if set, it is the user's name
+	round     int    // distinguishes the topics of fleets that are otherwise equal
 }
 
 func producers(library, limit string) fleet {
@@ -49,13 +52,22 @@ func producers(library, limit string) fleet {
 }
 
 // name is that of its user, tenant, group and, for producers, topic.
-func (f fleet) name() string { return f.library + "-" + f.direction + "-" + f.limit }
+func (f fleet) name() string {
+	name := f.library + "-" + f.direction + "-" + f.limit
+	if f.tenant != "" {
+		return fmt.Sprint(f.tenant, "-", name, "-", f.round)
+	}
+	return name
+}
 
 func (f fleet) clients() int { return cmp.Or(f.size, clients) }
 
 func (f fleet) records() int {
-	if f.direction == "upload" {
+	switch f.direction {
+	case "upload":
 		return f.clients() * perDevice
+	case "backfill":
+		return f.clients() * perBackfill
 	}
 	return f.clients() * perClient
 }
@@ -72,6 +84,8 @@ func (f fleet) needed() time.Duration {
 // user returns the program's argument USER.
 func (f fleet) user() string {
 	switch {
+	case f.tenant != "":
+		return f.tenant
 	case f.beside != nil:
 		return f.beside.user()
 	case f.manyUsers:
@@ -80,9 +94,9 @@ func (f fleet) user() string {
 	return f.name()
 }
 
-// partitions returns those of its topic. With one, a device's backlog is one request.
+// partitions returns those of its topic. With one, a device's backlog or a backfill's call is one request.
 func (f fleet) partitions() int32 {
-	if f.direction == "upload" {
+	if f.direction == "upload" || f.direction == "backfill" {
 		return 1
 	}
 	return 3
@@ -120,6 +134,13 @@ type outcome struct {
 	distinct map[string]bool // by number
 	copies   int
 	errors   []string
+	acked    []call // only from the Go libraries
+}
+
+// call is consecutive records that a producer has sent at once.
+type call struct {
+	first, count int
+	took         time.Duration
 }
 
 func (o *outcome) add(number string) {
@@ -184,6 +205,12 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 		case "read":
 			o.add(detail)
 			o.finished = len(o.distinct) == records
+		case "acked":
+			var c call
+			if _, err := fmt.Sscan(detail, &c.first, &c.count, &c.took); err != nil {
+				return nil, fmt.Errorf("%s printed %q: %w", f.name(), lines.Text(), err)
+			}
+			o.acked = append(o.acked, c)
 		case "error":
 			o.errors = append(o.errors, detail)
 		case "done":
@@ -222,6 +249,7 @@ func writeBacklog(t *testing.T, to target) {
 // addStored reads a topic to its end.
 func (o *outcome) addStored(t *testing.T, from target, topic string) {
 	client := newClient(t, from, kgo.ConsumeTopics(topic))
+	defer client.Close() // frees its buffers before the next topic
 	ends, err := kadm.NewClient(client).ListEndOffsets(t.Context(), topic)
 	harness.Must(t, err)
 	harness.Must(t, ends.Error())

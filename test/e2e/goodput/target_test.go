@@ -56,12 +56,19 @@ func writeFile(t *testing.T, name, text string) string {
 	return path
 }
 
-// limitFlags returns the flags that define the fleets' users and limits, and the broker's memory.
-func limitFlags(t *testing.T, fleets []fleet) []string {
-	var users, quotas, pools []string
+// loginFlags returns the flags that define the fleets' users.
+func loginFlags(t *testing.T, fleets []fleet) []string {
+	var users []string
 	for _, user := range usersOf(fleets) {
 		users = append(users, fmt.Sprintf(`{"username":%q,"authType":"plain","plainPassword":%[1]q}`, user))
 	}
+	credentials := writeFile(t, "credentials.json", `{"users":[`+strings.Join(users, ",")+"]}")
+	return []string{"--sasl-enabled-mechanisms=PLAIN", "--credentials-file=" + credentials}
+}
+
+// limitFlags returns the flags that define the fleets' users and limits, and the broker's memory.
+func limitFlags(t *testing.T, fleets []fleet) []string {
+	var quotas, pools []string
 	for _, f := range fleets {
 		switch f.limit {
 		case "quota":
@@ -71,12 +78,9 @@ func limitFlags(t *testing.T, fleets []fleet) []string {
 		}
 	}
 	policy := fmt.Sprintf("version: 1\nquotas: [%s]\npools: [%s]", strings.Join(quotas, ","), strings.Join(pools, ","))
-	return []string{
+	return append(loginFlags(t, fleets),
 		"--memory-limit=512MiB", // the chart's default
-		"--sasl-enabled-mechanisms=PLAIN",
-		"--credentials-file=" + writeFile(t, "credentials.json", `{"users":[`+strings.Join(users, ",")+"]}"),
-		"--quota-policy-file=" + writeFile(t, "policy.yaml", policy),
-	}
+		"--quota-policy-file="+writeFile(t, "policy.yaml", policy))
 }
 
 func tlsFlags(t *testing.T, ca *certificatetest.Authority, address string) []string {

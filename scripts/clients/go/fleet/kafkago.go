@@ -13,6 +13,9 @@ func newKafkaGoSender(o options) sender {
 		transport.Dial = o.dialer.DialContext
 	}
 	writer := &kafka.Writer{Addr: kafka.TCP(o.server), Topic: o.topic, RequiredAcks: kafka.RequireAll, Transport: transport}
+	if o.zstd {
+		writer.Compression = kafka.Zstd
+	}
 	return func(values [][]byte) error {
 		var messages []kafka.Message
 		for _, value := range values {

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
 const (
@@ -22,6 +23,11 @@ const (
 	backlogRecords = 60 // of a device
 	recordBytes    = 10_000
 	numberBytes    = 8
+
+	// Each call of a backfill is one batch of 1 MB, which compresses to a twentieth.
+	backfillCalls   = 10
+	backfillRecords = 100
+	backfillRandom  = 500 // bytes of a record
 )
 
 // options apply to every client of the fleet.
@@ -30,6 +36,7 @@ type options struct {
 	user          string      // also the password and the group
 	tls           *tls.Config // nil for plaintext
 	dialer        *net.Dialer // nil for the library's own
+	zstd          bool        // only for kafka-go
 }
 
 // sender writes records and waits for their acknowledgements.
@@ -46,7 +53,7 @@ var libraries = map[string]struct {
 
 func main() {
 	if len(os.Args) != 8 || libraries[os.Args[1]].consume == nil {
-		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch|upload SERVER TOPIC USER CLIENTS CA_FILE")
+		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch|upload|backfill SERVER TOPIC USER CLIENTS CA_FILE")
 	}
 	library, direction := libraries[os.Args[1]], os.Args[2]
 	o := options{server: os.Args[3], topic: os.Args[4], user: os.Args[5]}
@@ -62,10 +69,13 @@ func main() {
 		o.user = strings.Replace(o.user, "#", strconv.Itoa(client), 1)
 		switch direction {
 		case "produce":
-			clients.Go(func() { produce(library.newSender(o), client, calls, recordsPerCall) })
+			clients.Go(func() { produce(library.newSender(o), client, calls, recordsPerCall, recordBytes) })
 		case "upload":
 			o.dialer = slowUplink()
-			clients.Go(func() { produce(library.newSender(o), client, 1, backlogRecords) })
+			clients.Go(func() { produce(library.newSender(o), client, 1, backlogRecords, recordBytes) })
+		case "backfill":
+			o.zstd = true
+			clients.Go(func() { produce(library.newSender(o), client, backfillCalls, backfillRecords, backfillRandom) })
 		default:
 			clients.Go(func() { library.consume(o) })
 		}
@@ -74,15 +84,21 @@ func main() {
 	fmt.Println("done")
 }
 
-func produce(send sender, client, calls, recordsPerCall int) {
+func produce(send sender, client, calls, recordsPerCall, randomBytes int) {
 	for call := range calls {
+		first := (client*calls + call) * recordsPerCall
 		values := make([][]byte, recordsPerCall)
 		for i := range values {
 			values[i] = make([]byte, recordBytes)
-			rand.Read(values[i])
-			copy(values[i], fmt.Sprintf("%0*d", numberBytes, (client*calls+call)*recordsPerCall+i))
+			rand.Read(values[i][:randomBytes])
+			copy(values[i], fmt.Sprintf("%0*d", numberBytes, first+i))
 		}
-		reportError(send(values))
+		start := time.Now()
+		err := send(values)
+		if err == nil {
+			fmt.Println("acked", first, len(values), time.Since(start).Nanoseconds())
+		}
+		reportError(err)
 	}
 }
 

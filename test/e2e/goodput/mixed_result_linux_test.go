@@ -1,0 +1,110 @@
+//go:build e2e
+
+package goodput
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"kaasd/test/e2e/numbered"
+	"kaasd/test/harness/container"
+)
+
+// mixedResult is what one binary has done with the mixed load.
+type mixedResult struct {
+	container.Stats
+	start       time.Time
+	restarts    []time.Time
+	busyBatches float64
+	rows        []*row
+}
+
+// row is the result of one kind of client.
+type row struct {
+	name                     string
+	records, missing, copies int
+	waits                    []time.Duration
+}
+
+func (r *row) wait(quantile float64) time.Duration {
+	slices.Sort(r.waits)
+	return container.Result{Waits: r.waits}.Wait(quantile).Round(100 * time.Microsecond)
+}
+
+func (r *mixedResult) row(name string) *row {
+	i := slices.IndexFunc(r.rows, func(each *row) bool { return each.name == name })
+	if i < 0 {
+		i = len(r.rows)
+		r.rows = append(r.rows, &row{name: name})
+	}
+	return r.rows[i]
+}
+
+// isSteady reports whether the broker was serving at a time, and its clients had found it again.
+func (r *mixedResult) isSteady(at time.Time) bool {
+	near := func(restart time.Time) bool { return at.Sub(restart).Abs() < 10*time.Second }
+	return at.After(r.start) && !slices.ContainsFunc(r.restarts, near)
+}
+
+// addFleet counts as missing what a library has given up. No binary may lose an acknowledged record.
+func (r *mixedResult) addFleet(t *testing.T, f fleet, o *outcome) {
+	row := r.row(f.tenant + " " + f.library)
+	missing := o.missing(f.records())
+	row.records += f.records()
+	row.missing += missing
+	row.copies += o.copies
+	for _, c := range o.acked {
+		row.waits = append(row.waits, c.took)
+		for number := c.first; number < c.first+c.count; number++ {
+			if !o.distinct[numberOf(number)] {
+				t.Errorf("%s: record %d was acknowledged, and is not stored", f.name(), number)
+				break
+			}
+		}
+	}
+	if missing+o.copies+len(o.errors) > 0 {
+		t.Logf("%-36s %4.0f s %5d missing %5d copies %4d errors %.100q",
+			f.name(), o.took.Seconds(), missing, o.copies, len(o.errors), o.errors[:min(len(o.errors), 1)])
+	}
+}
+
+// addService leaves the waits around a restart out, which are about a hundredth of all.
+func (r *mixedResult) addService(t *testing.T, client *numbered.Client, stored map[numbered.Position]string) {
+	report := client.Verify(t, stored)
+	distinct := map[string]bool{}
+	for _, value := range stored {
+		distinct[value] = true
+	}
+	r.rows = append(r.rows, &row{
+		name: "quiet " + client.Library, records: report.Sent, missing: report.Sent - len(distinct),
+		copies: len(stored) - len(distinct), waits: report.Latencies(r.isSteady),
+	})
+	t.Logf("the longest wait of %s, restarts included, was %v", client.Library, report.Longest(r.start))
+}
+
+func (r *mixedResult) log(t *testing.T) {
+	for _, row := range r.rows {
+		t.Logf("%-20s %8d records %6d missing %6d copies, p50 %v, p99 %v",
+			row.name, row.records, row.missing, row.copies, row.wait(0.5), row.wait(0.99))
+	}
+	t.Logf("the backfill's connections wrote %.0f batches of 1 MB a second", r.busyBatches/mixedLength.Seconds())
+	t.Logf("peaks: %d MiB with sockets, %d resident, %d of sockets; %d kills",
+		r.PeakHeld>>20, r.PeakResident>>20, r.PeakSockets>>20, r.Kills)
+}
+
+// wantNoWorseThan allows the copies that any fleet may have, and twice the p99, which varies that much between runs.
+func (r *mixedResult) wantNoWorseThan(t *testing.T, release *mixedResult) {
+	for _, got := range r.rows {
+		before := release.row(got.name)
+		if got.missing > before.missing {
+			t.Errorf("%s: %d records are missing, want at most the release's %d", got.name, got.missing, before.missing)
+		}
+		if most := max(before.copies, got.records*3/100); got.copies > most {
+			t.Errorf("%s: got %d copies, want at most %d", got.name, got.copies, most)
+		}
+		if got.wait(0.99) > 2*before.wait(0.99) {
+			t.Errorf("%s: got a p99 of %v, want at most twice the release's %v", got.name, got.wait(0.99), before.wait(0.99))
+		}
+	}
+}
