@@ -16,15 +16,12 @@ import (
 type FreeList[T any] struct {
 	New func() *T // if nil, new values are zero
 
-	mu       sync.Mutex
-	recent   []*T               // put since the last collection
-	older    weak.Pointer[[]*T] // the next collection frees them
-	watching bool               // age runs after the next collection
+	spares spares
 }
 
 // Get returns the value that was put last, or a new one.
 func (l *FreeList[T]) Get() *T {
-	if value := l.take(); value != nil {
+	if value, ok := l.spares.take().(*T); ok {
 		return value
 	}
 	if l.New != nil {
@@ -33,12 +30,23 @@ func (l *FreeList[T]) Get() *T {
 	return new(T)
 }
 
-func (l *FreeList[T]) take() *T {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	values := &l.recent
+// Put makes a value available for reuse.
+func (l *FreeList[T]) Put(value *T) { l.spares.put(value) }
+
+// spares is not generic, because a copy of its code for each type of request adds 800 kB to the binary.
+type spares struct {
+	mu       sync.Mutex
+	recent   []any               // put since the last collection
+	older    weak.Pointer[[]any] // the next collection frees them
+	watching bool                // age runs after the next collection
+}
+
+func (s *spares) take() any {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	values := &s.recent
 	if len(*values) == 0 {
-		values = l.older.Value()
+		values = s.older.Value()
 	}
 	if values == nil || len(*values) == 0 {
 		return nil
@@ -50,21 +58,20 @@ func (l *FreeList[T]) take() *T {
 	return value
 }
 
-// Put makes a value available for reuse.
-func (l *FreeList[T]) Put(value *T) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.recent = append(l.recent, value)
-	if !l.watching {
-		l.watching = true
-		afterCollection((*FreeList[T]).age, l)
+func (s *spares) put(value any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.recent = append(s.recent, value)
+	if !s.watching {
+		s.watching = true
+		afterCollection((*spares).age, s)
 	}
 }
 
-func (l *FreeList[T]) age() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.older = weak.Make(new(l.recent))
-	l.recent = nil
-	l.watching = false
+func (s *spares) age() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.older = weak.Make(new(s.recent))
+	s.recent = nil
+	s.watching = false
 }

@@ -43,9 +43,9 @@ func TestFreeListHoldsNoMoreThanWereInUse(t *testing.T) {
 func collect(l *FreeList[block]) {
 	runtime.GC()
 	for watching := true; watching; runtime.Gosched() {
-		l.mu.Lock()
-		watching = l.watching
-		l.mu.Unlock()
+		l.spares.mu.Lock()
+		watching = l.spares.watching
+		l.spares.mu.Unlock()
 	}
 }
 
