@@ -107,6 +107,7 @@ func (q *queue) addTo(t *testing.T, result *mixedResult) {
 	for deadline := time.Now().Add(time.Minute); isPending() && time.Now().Before(deadline); {
 		time.Sleep(100 * time.Millisecond)
 	}
+	repeated := 0
 	add := func(r *row, from time.Time, arrivals []time.Time) {
 		r.records++
 		if len(arrivals) == 0 {
@@ -114,6 +115,9 @@ func (q *queue) addTo(t *testing.T, result *mixedResult) {
 			return
 		}
 		r.copies += len(arrivals) - 1
+		if len(arrivals) > 1 && result.isSteady(arrivals[0]) {
+			repeated++
+		}
 		if result.isSteady(from) {
 			r.waits = append(r.waits, arrivals[0].Sub(from))
 		}
@@ -127,5 +131,8 @@ func (q *queue) addTo(t *testing.T, result *mixedResult) {
 		} else if len(j.letters) > 0 {
 			t.Errorf("job %d has a letter, and no worker has rejected it", number)
 		}
+	}
+	if repeated > 0 {
+		t.Errorf("%d jobs or letters were repeated, although no restart has interrupted them", repeated)
 	}
 }
