@@ -227,3 +227,47 @@ func TestFixedBuffersAreOutsideTheBudget(t *testing.T) {
 			got, unsentLimit, r.value(socketMemory))
 	}
 }
+
+// A consumer reads its next response only after it has processed the previous one.
+func TestLateReaderIsIdleEvenIfTheBudgetIsFull(t *testing.T) {
+	t.Parallel()
+	const size, writeTimeout = 3 << 20, 100 * time.Millisecond
+	// blocked returns a client whose response waits outside the kernel.
+	blocked := func(t *testing.T, idleTimeout time.Duration) (*testServer, *client) {
+		o := testOptions()
+		o.SocketMemory = 64 << 10
+		o.WriteTimeout = writeTimeout
+		o.IdleTimeout = idleTimeout
+		r := start(t, o, &handler{serve: func(_ context.Context, r *Request) (Response, error) {
+			if string(r.Frame) == "hello" {
+				return reply(nil), nil
+			}
+			return reply(make([]byte, size)), nil
+		}})
+		c, served := dialServed(t, r, nil)
+		c.send(framed([]byte("fetch")))
+		eventually(t, "the socket is full", func() bool { return served.raw.Unsent() > 0 })
+		return r, c
+	}
+	for _, idleTimeout := range []time.Duration{0, time.Hour} {
+		t.Run("idle timeout "+idleTimeout.String(), func(t *testing.T) {
+			t.Parallel()
+			_, c := blocked(t, idleTimeout)
+			time.Sleep(10 * writeTimeout)
+			if got := len(c.receive()); got != size {
+				t.Errorf("got a response of %d bytes, want %d", got, size)
+			}
+		})
+	}
+	t.Run("beyond the idle timeout", func(t *testing.T) {
+		t.Parallel()
+		r, _ := blocked(t, 2*time.Second)
+		eventually(t, "the connection is closed", func() bool { return r.open() == 0 })
+	})
+	t.Run("shutdown", func(t *testing.T) {
+		t.Parallel()
+		r, _ := blocked(t, time.Hour)
+		r.stop()
+		eventually(t, "the connection is closed", func() bool { return r.open() == 0 })
+	})
+}

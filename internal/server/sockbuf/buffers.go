@@ -188,12 +188,13 @@ func (b *Buffers) Large(size int) bool { return b.send && size > initialUnsent }
 
 // Sending lets the kernel take a whole response. A client that reads late, as a consumer does while it
 // processes records, then keeps neither request memory nor its write timeout running.
-func (b *Buffers) Sending(t Tenant, size int, now time.Time) {
+// It reports whether the budget had room.
+func (b *Buffers) Sending(t Tenant, size int, now time.Time) bool {
 	b.budget.mu.Lock()
 	defer b.budget.mu.Unlock()
 	g := b.grantOf(t)
 	g.sent = use{spare, now}
-	b.budget.growSend(g, min(size, maxMessage), now)
+	return b.budget.growSend(g, min(size, maxMessage), now)
 }
 
 // grantOf returns the connection's grant, which it moves to t. The caller holds the budget's lock.
