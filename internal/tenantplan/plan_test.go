@@ -88,3 +88,15 @@ func TestMergedSummaryKeepsEveryFlag(t *testing.T) {
 		t.Errorf("got the flags %s, want %s", got, want)
 	}
 }
+
+func TestOnlyRetentionEffectKeepsEmptyNames(t *testing.T) {
+	for want, effect := range map[string]Effect{
+		`{"kind":"retention","names":{"names":[]}}`:    {Kind: Retention},
+		`{"kind":"retention","names":{"names":["a"]}}`: {Kind: Retention, Names: ListOf("a")},
+		`{"kind":"incomplete"}`:                        {Kind: Incomplete},
+	} {
+		if got, err := json.Marshal(effect); err != nil || string(got) != want {
+			t.Errorf("got %s and the error %v, want %s", got, err, want)
+		}
+	}
+}
