@@ -71,7 +71,7 @@ func TestSocketsStayWithinTheirBudget(t *testing.T) {
 	forEach(t, socketLoads, func(t *testing.T, load memoryLoad, d deployment) {
 		got := load.run(t, harness.Binary(t), d)
 		got.checkServed(t)
-		if allowed := load.allowedSockets(t); got.PeakSockets > allowed {
+		if allowed := load.allowedSockets(t, got); got.PeakSockets > allowed {
 			t.Errorf("the sockets took %d MiB, want at most %d", got.PeakSockets/mib, allowed/mib)
 		}
 	})
@@ -92,7 +92,7 @@ func TestLoadsOverwhelmRelease(t *testing.T) {
 	for _, load := range socketLoads[1:] {
 		t.Run(load.name, func(t *testing.T) {
 			got := load.run(t, released, "plain")
-			if allowed := load.allowedSockets(t); got.Kills == 0 && got.PeakSockets <= allowed {
+			if allowed := load.allowedSockets(t, got); got.Kills == 0 && got.PeakSockets <= allowed {
 				t.Errorf("the sockets of 0.10.0 took %d MiB, want more than %d", got.PeakSockets/mib, allowed/mib)
 			}
 		})
@@ -134,13 +134,18 @@ func forEach(t *testing.T, loads []memoryLoad, test func(*testing.T, memoryLoad,
 }
 
 // allowedSockets returns a quarter of the limit, on top of the receive buffers with which the connections begin.
-func (load memoryLoad) allowedSockets(t *testing.T) int64 {
+// A replay adds the responses of 100 ms, because a client that pauses delays its acknowledgements.
+func (load memoryLoad) allowedSockets(t *testing.T, got outcome) int64 {
 	text, err := os.ReadFile("/proc/sys/net/ipv4/tcp_rmem")
 	harness.Must(t, err)
 	var lowest, initial int64
 	_, err = fmt.Sscan(string(text), &lowest, &initial)
 	harness.Must(t, err)
-	return memoryLimit/4 + int64(load.connections)*initial
+	allowed := memoryLimit/4 + int64(load.connections)*initial
+	if load.replay {
+		allowed += int64(got.results[container.Busy].Bytes / 10)
+	}
+	return allowed
 }
 
 // run starts a broker on a large node, and applies the load.
