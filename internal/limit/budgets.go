@@ -140,5 +140,5 @@ func (b *Budgets) ReserveQuotaShares() {
 func CredentialsReload(memoryLimit int64) int64 { return memoryLimit / 5 * 4 }
 
 // SocketBuffers returns how much the kernel's buffers of all client connections may grow; 0 is unlimited.
-// It is taken from the budget of the connections, which is rarely full.
+// It overlaps the budget of the connections, which is rarely full, and does not lower their limit.
 func SocketBuffers(memoryLimit int64) int64 { return memoryLimit / 4 }
