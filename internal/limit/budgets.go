@@ -136,8 +136,8 @@ func (b *Budgets) ReserveQuotaShares() {
 
 // CredentialsReload returns the peak memory that reloading the credentials file may
 // use; 0 is unlimited. It is not part of Budgets, because the operator controls the
-// file and the peak is brief. The value equals the garbage collector's soft limit.
-func CredentialsReload(memoryLimit int64) int64 { return memoryLimit / 5 * 4 }
+// file and the peak is brief.
+func CredentialsReload(memoryLimit int64) int64 { return MaxSoftLimit(memoryLimit) }
 
 // SocketBuffers returns how much the kernel's buffers of all client connections may grow; 0 is unlimited.
 // It overlaps the budget of the connections, which is rarely full, and does not lower their limit.
