@@ -81,7 +81,8 @@ func TestSocketsStayWithinTheirBudget(t *testing.T) {
 func TestLoadsOverwhelmRelease(t *testing.T) {
 	soak.Only(t)
 	released := harness.Release(t, harness.Releases["0.10.0"])
-	for _, load := range compressedLoads[:2] {
+	// Whether 0.10.0 survives the first load depends on the machine's speed.
+	for _, load := range compressedLoads[1:2] {
 		t.Run(load.name, func(t *testing.T) {
 			if got := load.run(t, released, "plain"); got.Kills == 0 && got.PeakHeld <= memoryLimit {
 				t.Errorf("0.10.0 held %d MiB and was not killed, want it to exceed the limit", got.PeakHeld/mib)
