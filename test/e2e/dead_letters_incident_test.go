@@ -113,6 +113,27 @@ func TestGuideReplaysEachDeadLetterOnce(t *testing.T) {
 	}
 }
 
+// The guide of 0.10.0 replayed letters without a group. The changelog says how to mark those as read.
+func TestLettersReplayedBeforeAnUpgradeDoNotRunAgain(t *testing.T) {
+	t.Parallel()
+	b := harness.NewBroker(harness.Release(t, harness.Releases["0.10.0"]), t.TempDir())
+	b.Run(t)
+	q := startIncident(t, b, 3)
+	earlier := q.submit("earlier", 40, kgo.ZstdCompression())
+	q.drain(kgo.AckReject)
+	q.run("kaasd topic consume dlq.jobs -o json | kaasd topic produce jobs --format json --by-key")
+	q.drain(kgo.AckAccept)
+
+	q.must(b.Stop())
+	b.Binary = harness.Binary(t)
+	q.must(b.Start())
+	q.run("kaasd topic consume dlq.jobs --group replay >/dev/null")
+	later := q.submit("later", 5, kgo.ZstdCompression())
+	q.drain(kgo.AckReject)
+	q.run(harness.ShellBlock(t, "docs/applications.md", "--group replay"))
+	q.wantValues("jobs", earlier, earlier, later, later)
+}
+
 // Release 0.10.0 writes no compressed letters.
 func TestReleasesReadEachOthersDeadLetters(t *testing.T) {
 	t.Parallel()
