@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LockReceiveBuffer stops the kernel from enlarging the receive buffer. It fails before Linux 5.14, and in gVisor.
+// LockReceiveBuffer stops the kernel from enlarging the receive buffer. It fails before Linux 5.15, and in gVisor.
 //
 // The lock must not be set on a listener, whose connections would then negotiate a window scale for a small buffer.
 func (c Conn) LockReceiveBuffer() bool {
@@ -20,18 +20,22 @@ func (c Conn) ReceiveBuffer() int {
 	return size
 }
 
-// GrowReceiveBuffer makes a locked buffer hold at least capacity bytes of input, of which window bytes may be
-// on their way at once. The kernel adds its overhead, and stops at net.ipv4.tcp_rmem.
+// GrowReceiveBuffer makes a locked buffer hold at least capacity bytes of input. The kernel adds its overhead,
+// and stops at net.ipv4.tcp_rmem.
 //
 // SO_RCVBUF would stop at net.core.rmem_max, which is 208 KiB on most hosts. So this raises the low-water mark for
 // a moment, for which the kernel enlarges an unlocked buffer. Lowering the mark again wakes any reader.
-func (c Conn) GrowReceiveBuffer(capacity, window int) {
+//
+// The mark also raises the window's clamp. Never set TCP_WINDOW_CLAMP itself: from Linux 5.15 until commit
+// 58d3aade20cd of December 2023, that keeps a closed window closed for good, and the producer stalls. No test on a
+// current kernel shows it. A version number says nothing about a vendor's patches, and the window can close between
+// WindowOpen and the call.
+func (c Conn) GrowReceiveBuffer(capacity int) {
 	locks, _ := c.option(unix.SOL_SOCKET, unix.SO_BUF_LOCK)
 	c.setOption(unix.SOL_SOCKET, unix.SO_BUF_LOCK, locks&^unix.SOCK_RCVBUF_LOCK)
 	c.setOption(unix.SOL_SOCKET, unix.SO_RCVLOWAT, capacity)
 	c.setOption(unix.SOL_SOCKET, unix.SO_RCVLOWAT, 1)
 	c.setOption(unix.SOL_SOCKET, unix.SO_BUF_LOCK, locks)
-	c.setOption(unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, window)
 	c.peek() // a read tells a blocked peer of the new space, which it would otherwise find with its next probe
 }
 
@@ -39,7 +43,12 @@ func (c Conn) GrowReceiveBuffer(capacity, window int) {
 // drops what then arrives and does not fit, and the peer must send that again.
 func (c Conn) ShrinkReceiveBuffer(size int) {
 	c.setOption(unix.SOL_SOCKET, unix.SO_RCVBUF, size/2) // Linux doubles the value
-	c.setOption(unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, size)
+}
+
+// UnreadMemory returns how much of ReceiveBuffer the unread input takes, or 0 if that is unknown.
+func (c Conn) UnreadMemory() int {
+	bytes, _ := c.option(unix.SOL_SOCKET, unix.SO_MEMINFO) // since Linux 4.12; a short read gets the first counter
+	return bytes
 }
 
 // WindowOpen reports whether the peer is known to be allowed to send more. That needs Linux 6.2.

@@ -12,9 +12,10 @@ func (c Conn) LimitUnsent(int) bool { return false }
 
 // These matter only after one of those has succeeded.
 
-func (c Conn) ReceiveBuffer() int         { return 0 }
-func (c Conn) GrowReceiveBuffer(_, _ int) {}
-func (c Conn) ShrinkReceiveBuffer(int)    {}
-func (c Conn) WindowOpen() bool           { return false }
-func (c Conn) Silence() time.Duration     { return 0 }
-func (c Conn) Unsent() int                { return 0 }
+func (c Conn) ReceiveBuffer() int      { return 0 }
+func (c Conn) GrowReceiveBuffer(int)   {}
+func (c Conn) UnreadMemory() int       { return 0 }
+func (c Conn) ShrinkReceiveBuffer(int) {}
+func (c Conn) WindowOpen() bool        { return false }
+func (c Conn) Silence() time.Duration  { return 0 }
+func (c Conn) Unsent() int             { return 0 }

@@ -3,7 +3,7 @@
 // Left alone, Linux enlarges the receive buffer of a busy connection to many megabytes, and never shrinks it.
 // Each wait of the broker then fills it. A container pays for that memory, and a throttled client's requests time
 // out in it. So each buffer is locked at its initial size, usually 128 KiB, and the kernel takes as much of an
-// unsent response. One rule decides the rest: a buffer grows only if its link needs that, and the Budget has room.
+// unsent response. One rule decides the rest: a buffer grows only if its link needs that, and the Budget allows it.
 //
 //	need      it grows to hold                                             while the budget is used up to
 //	link      four times what arrives in a round trip; or the rest of a    7/8
