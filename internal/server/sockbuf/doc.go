@@ -19,6 +19,16 @@
 // request that waits for memory would otherwise leave its link idle, and need all of its time once its turn comes.
 // A fleet of such devices would time out. The other rows only save round trips.
 //
+// # A shared link
+//
+// Devices behind one link need the opposite. If all of their requests arrive at once, all are slow and time out, and
+// their retries compete with what their kernels still send of the abandoned ones. So a request gets no buffer before
+// it has memory, unless its initial buffer has filled at a rate that brings the rest in time. On a link of its own, it
+// does. On a shared one, that rate falls with each request that arrives, so their number limits itself.
+//
+// A very slow link of its own looks the same, and so does a starved machine. Such a request gets its buffer once
+// the impatient clients have timed out anyway.
+//
 // # Shrinking
 //
 // A buffer returns to its initial size in one step:
