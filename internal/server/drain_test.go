@@ -77,8 +77,8 @@ func TestDrain(t *testing.T) {
 				t.Errorf("%s: closed after %v, want at once", name, took)
 			}
 		}
-		for want, c := range map[string]*client{"park": parked, "work": working, "commit": committing} {
-			if got := string(c.receive()[2:]); got != want {
+		for i, c := range []*client{parked, committing, working} { // as their responses are due
+			if got, want := string(c.receive()[2:]), []string{"park", "commit", "work"}[i]; got != want {
 				t.Errorf("got %q, want the in-flight response %q", got, want)
 			}
 			c.expectClosed()
@@ -138,13 +138,13 @@ func TestDrainTimeoutAbortsConnections(t *testing.T) {
 	})
 }
 
-// The write timeout is 30 s, and 2 s during shutdown.
+// The write timeout is 30 s, and 0.5 s during shutdown.
 func TestStalledReaders(t *testing.T) {
 	tests := map[string]struct {
 		stopAfter, want time.Duration
 	}{
 		"running":         {0, 30 * time.Second},
-		"during shutdown": {5 * time.Second, 7 * time.Second},
+		"during shutdown": {5 * time.Second, 5500 * time.Millisecond},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
