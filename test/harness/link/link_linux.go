@@ -35,6 +35,11 @@ type Options struct {
 	RoundTrip time.Duration
 	Mbit      float64 // per second; 0 means 1,000
 	Loss      float64 // the fraction of packets that is lost
+
+	// Separate gives each TCP connection a rate and a queue of its own, as if each came from another device.
+	Separate bool
+	// Congestion is the congestion control of both ends, such as "cubic". The default is the host's.
+	Congestion string
 }
 
 // Link leads to a network namespace of its own, the far end.
@@ -44,14 +49,15 @@ type Link struct {
 	down      atomic.Bool
 }
 
-const setup = `PATH=$PATH:/usr/sbin:/sbin name=$0 near=$1 far=$2
+const setup = `PATH=$PATH:/usr/sbin:/sbin name=$0 near=$1 far=$2 congestion=${3:+congctl $3}
 ip netns add $name
 ip link set $name-far netns $name
 ip address replace $near/32 dev lo
 ip link set $name txqueuelen 20000 up
-ip route add $far dev $name src $near
+ip route add $far dev $name src $near $congestion
 ip -n $name address add $far peer $near dev $name-far
 ip -n $name link set $name-far txqueuelen 20000 up
+ip -n $name route change $near dev $name-far $congestion
 ip -n $name link set lo up`
 
 // New creates a link that lasts until the test ends. The test must have entered a sandbox.
@@ -67,7 +73,7 @@ func New(t testing.TB, o Options) *Link {
 	t.Cleanup(carrying.Wait) // after the devices have closed
 	near := l.openDevice(t, name)
 	far := l.openDevice(t, name+"-far")
-	harness.Run(t, exec.Command("sh", "-ec", setup, name, NearIP, fmt.Sprint(network, 1+number)))
+	harness.Run(t, exec.Command("sh", "-ec", setup, name, NearIP, fmt.Sprint(network, 1+number), o.Congestion))
 	carrying.Go(func() { l.carry(near, far) })
 	carrying.Go(func() { l.carry(far, near) })
 	return l

@@ -50,3 +50,31 @@ func TestDelayRateLossAndOutage(t *testing.T) {
 		})
 	}
 }
+
+type departures chan time.Time
+
+func (d departures) Write(p []byte) (int, error) {
+	d <- time.Now()
+	return len(p), nil
+}
+
+// At 120 kbit/s, a packet takes 100 ms.
+func TestSeparateConnectionsShareNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, sender := io.Pipe()
+		go func() {
+			defer sender.Close()
+			for i := range 100 {
+				data := make([]byte, 1500)
+				data[portsAt] = byte(i % 2)
+				sender.Write(data)
+			}
+		}()
+		start := time.Now()
+		got := make(departures, 100)
+		(&Link{Options: Options{Mbit: 0.12, Separate: true}}).carry(from, got)
+		if took := time.Since(start); len(got) != 2*17 || took != 1700*time.Millisecond {
+			t.Errorf("%d packets arrived in %v, want 17 of each connection in 1.7s", len(got), took)
+		}
+	})
+}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bufio"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,6 +40,11 @@ type options struct {
 	zstd          bool        // only for kafka-go
 }
 
+func (o options) of(client int) options {
+	o.user = strings.Replace(o.user, "#", strconv.Itoa(client), 1)
+	return o
+}
+
 // sender writes records and waits for their acknowledgements.
 type sender func(values [][]byte) error
 
@@ -53,7 +59,7 @@ var libraries = map[string]struct {
 
 func main() {
 	if len(os.Args) != 8 || libraries[os.Args[1]].consume == nil {
-		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch|upload|backfill SERVER TOPIC USER CLIENTS CA_FILE")
+		log.Fatal("usage: fleet franz-go|sarama|kafka-go produce|fetch|upload|backfill|backlog SERVER TOPIC USER CLIENTS CA_FILE")
 	}
 	library, direction := libraries[os.Args[1]], os.Args[2]
 	o := options{server: os.Args[3], topic: os.Args[4], user: os.Args[5]}
@@ -62,11 +68,15 @@ func main() {
 		o.tls.RootCAs.AppendCertsFromPEM(must(os.ReadFile(caFile)))
 	}
 	fmt.Println("ready")
+	size := must(strconv.Atoi(os.Args[6]))
+	if direction == "backlog" {
+		sendBacklogs(library.newSender, o, size)
+		return
+	}
 	must(io.ReadAll(os.Stdin))
 	var clients sync.WaitGroup
-	for client := range must(strconv.Atoi(os.Args[6])) {
-		o := o
-		o.user = strings.Replace(o.user, "#", strconv.Itoa(client), 1)
+	for client := range size {
+		o := o.of(client)
 		switch direction {
 		case "produce":
 			clients.Go(func() { produce(library.newSender(o), client, calls, recordsPerCall, recordBytes) })
@@ -84,22 +94,45 @@ func main() {
 	fmt.Println("done")
 }
 
+// sendBacklogs lets each client send as many records as each line of the input says.
+func sendBacklogs(newSender func(options) sender, o options, size int) {
+	senders := make([]func() sender, size)
+	for client := range senders {
+		senders[client] = sync.OnceValue(func() sender { return newSender(o.of(client)) })
+	}
+	var clients sync.WaitGroup
+	next := 0
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		count := must(strconv.Atoi(lines.Text()))
+		for _, connect := range senders {
+			first := next
+			clients.Go(func() { sendRecords(connect(), first, count, recordBytes) })
+			next += count
+		}
+	}
+	clients.Wait()
+	fmt.Println("done")
+}
+
 func produce(send sender, client, calls, recordsPerCall, randomBytes int) {
 	for call := range calls {
-		first := (client*calls + call) * recordsPerCall
-		values := make([][]byte, recordsPerCall)
-		for i := range values {
-			values[i] = make([]byte, recordBytes)
-			rand.Read(values[i][:randomBytes])
-			copy(values[i], fmt.Sprintf("%0*d", numberBytes, first+i))
-		}
-		start := time.Now()
-		err := send(values)
-		if err == nil {
-			fmt.Println("acked", first, len(values), time.Since(start).Nanoseconds())
-		}
-		reportError(err)
+		sendRecords(send, (client*calls+call)*recordsPerCall, recordsPerCall, randomBytes)
 	}
+}
+
+func sendRecords(send sender, first, count, randomBytes int) {
+	values := make([][]byte, count)
+	for i := range values {
+		values[i] = make([]byte, recordBytes)
+		rand.Read(values[i][:randomBytes])
+		copy(values[i], fmt.Sprintf("%0*d", numberBytes, first+i))
+	}
+	start := time.Now()
+	err := send(values)
+	if err == nil {
+		fmt.Println("acked", first, len(values), time.Since(start).Nanoseconds())
+	}
+	reportError(err)
 }
 
 func reportRead(value []byte) { fmt.Printf("read %s\n", value[:numberBytes]) }
