@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
@@ -73,6 +74,14 @@ func TestRequestAbandonedAtTheDiskLeavesTheBacklog(t *testing.T) {
 	if open := backlog.open.Load(); open != 0 {
 		t.Errorf("got %d open requests, want none", open)
 	}
+}
+
+func TestRequestAbandonedWhileItWaitedForMemoryIsCountedSo(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+	p := r.connect(plainListener)
+	p.session.BeginWait(turns.ForMemory)()
+	p.session.Abandoned()
+	r.expectAbandoned(tenant.ForMemory, 1)
 }
 
 func TestOnlyRequestsWithAcknowledgementsOvertake(t *testing.T) {

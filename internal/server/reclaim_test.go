@@ -132,3 +132,48 @@ func TestReclaimFreesOverflowSlot(t *testing.T) {
 		}
 	})
 }
+
+func TestOverdueRequestsAreClosedOnlyIfTheirBuffersExceedTheBudget(t *testing.T) {
+	const waiting = 20
+	for _, tt := range []struct {
+		name, request string
+		buffers       int64 // that the budget covers
+		wait          time.Duration
+		closed        bool
+	}{
+		{"too many for too long", "", waiting / 2, overdueWait + time.Second, true},
+		{"not yet overdue", "", waiting / 2, overdueWait - time.Second, false},
+		{"few", "", 2 * waiting, 3 * overdueWait, false},
+		{"no budget", "", 0, 3 * overdueWait, false},
+		{"acks=0, which nobody would repeat", "one-way", waiting / 2, 3 * overdueWait, false},
+	} {
+		o := testOptions()
+		o.RequestMemory = 2 << 20
+		o.SocketMemory = tt.buffers * waitingBuffer
+		var release chan struct{}
+		h := &handler{serve: func(context.Context, *Request) (Response, error) {
+			<-release
+			return reply(nil), nil
+		}}
+		bubble(t, o, h, func(t *testing.T, r *testServer) {
+			release = make(chan struct{})
+			defer close(release)
+			for r.pools.produce.Stats().Waiting < waiting {
+				c := r.pipe()
+				go c.Write(padded("\x00\x00"+tt.request, 200_000))
+				go io.Copy(io.Discard, c)
+				time.Sleep(time.Millisecond)
+			}
+			served := r.open() - waiting
+			time.Sleep(tt.wait)
+			synctest.Wait()
+			want := waiting
+			if tt.closed {
+				want = 0
+			}
+			if got := r.open() - served; got != want {
+				t.Errorf("%s: %d of %d requests still wait, want %d", tt.name, got, waiting, want)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -118,14 +119,15 @@ func TestWaitingRequestArrivesInTheKernel(t *testing.T) {
 		o.RequestMemory = 8 << 20
 		holding, release := context.WithCancel(t.Context())
 		var servedLate atomic.Int32
-		r := start(t, o, &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
+		h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 			if bytes.HasPrefix(r.Frame, []byte(produceKey+"hold")) {
 				<-holding.Done()
 			} else if isProduce(r.Frame) {
 				servedLate.Add(1)
 			}
 			return acknowledge(ctx, r)
-		}})
+		}}
+		r := start(t, o, h)
 		staying, stayingConn := dialServed(t, r, wrap)
 		leaving, leavingConn := dialServed(t, r, wrap)
 		holdProduceMemory(t, r, wrap)
@@ -140,10 +142,89 @@ func TestWaitingRequestArrivesInTheKernel(t *testing.T) {
 		eventually(t, "the disconnect behind a request is seen", leavingConn.life.aborted)
 		release()
 		staying.receive()
+		eventually(t, "the request that left is counted", func() bool { return h.abandoned.Load() == 1 })
 		if got := servedLate.Load(); got != 1 {
 			t.Errorf("TLS %t: %d waiting requests were served, want only that of the client that stayed", useTLS, got)
 		}
 	}
+}
+
+// The FIN is behind the request until the broker reads it, because a fixed buffer cannot grow.
+func TestRequestAbandonedDuringAWaitForMemoryIsDiscardedAndLetsItsRetryPass(t *testing.T) {
+	t.Parallel()
+	o := testOptions()
+	o.RequestMemory = 8 << 20
+	o.ReceiveBufferBytes = 50_000
+	next, end := make(chan struct{}), make(chan struct{})
+	defer close(end)
+	served := make(chan string, 100)
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
+		if name, ok := bytes.CutPrefix(r.Frame, []byte(produceKey)); ok {
+			served <- string(name[:4])
+			select {
+			case <-next:
+			case <-end:
+			}
+		}
+		return acknowledge(ctx, r)
+	}}
+	r := start(t, o, h)
+	holdProduceMemory(t, r, nil)
+	send := func(name string) {
+		c, waiting := dialServed(t, r, nil)
+		go func() {
+			c.Write(padded(produceKey+name, 1<<20-sizeBytes))
+			if name == "left" {
+				c.Close()
+			}
+		}()
+		eventually(t, "the request waits", waiting.status.paused.Load)
+	}
+	send("left")
+	for range 3 {
+		send("old.")
+	}
+	time.Sleep(longWait)
+	advance := func() string {
+		for len(served) > 0 {
+			<-served
+		}
+		next <- struct{}{}
+		return <-served
+	}
+	if got := []string{advance(), advance()}; !slices.Equal(got, []string{"hold", "old."}) || h.abandoned.Load() != 1 {
+		t.Fatalf("got the requests %q and %d abandoned ones, want the one that left to be skipped", got, h.abandoned.Load())
+	}
+	send("new.")
+	if got := advance(); got != "new." {
+		t.Errorf("got the request %q, want the newest", got)
+	}
+}
+
+// A buffer would let the request take a shared link from those that have memory.
+func TestRequestGetsNoBufferBeforeItsMemory(t *testing.T) {
+	t.Parallel()
+	o := testOptions()
+	o.RequestMemory = 8 << 20
+	holding, release := context.WithCancel(t.Context())
+	defer release()
+	r := start(t, o, &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
+		if bytes.HasPrefix(r.Frame, []byte(produceKey+"hold")) {
+			<-holding.Done()
+		}
+		return acknowledge(ctx, r)
+	}})
+	c, served := dialServed(t, r, nil)
+	initial := served.raw.ReceiveBuffer()
+	holdProduceMemory(t, r, nil)
+	time.Sleep(time.Second) // a new connection gets no buffer anyway
+	c.send(padded(produceKey, 900_000)[:14_000])
+	eventually(t, "the request waits", served.status.paused.Load)
+	if got := served.raw.ReceiveBuffer(); got != initial {
+		t.Errorf("the buffer has grown from %d to %d bytes", initial, got)
+	}
+	release()
+	eventually(t, "the buffer has grown", func() bool { return served.raw.ReceiveBuffer() > initial })
 }
 
 func TestBufferDoesNotGrowBeforeAuthentication(t *testing.T) {

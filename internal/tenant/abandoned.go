@@ -11,12 +11,13 @@ const (
 	ForBrokerTotal
 	ForDisk
 	ForUploads
+	ForMemory
 	numWaitCauses
 )
 
 // String returns the value of the metric label waited_for.
 func (c WaitCause) String() string {
-	return [numWaitCauses]string{"quota", "tenant", "topic", "broker", "disk", "uploads"}[c]
+	return [numWaitCauses]string{"quota", "tenant", "topic", "broker", "disk", "uploads", "memory"}[c]
 }
 
 // CountAbandoned counts a request of the tenant of h that was discarded because its client had left.

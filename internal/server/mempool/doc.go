@@ -18,7 +18,8 @@
 // A reservation that cannot grow waits. The owner that holds the least memory is
 // served first, and within an owner the oldest reservation. A client with many
 // connections therefore delays others only briefly per growth step. The
-// users of a tenant are one owner, and share its turns by the same rule.
+// users of a tenant are one owner, and share its turns by the same rule. After a
+// timeout, a few of its newest go first (overtake.go).
 //
 // Partial reservations could fill the pool and deadlock. To prevent this, the
 // first waiter gets the overflow slot: it no longer counts against the pool and

@@ -20,9 +20,10 @@ type account struct {
 
 // share aggregates the accounts of one tenant, or is that of an owner without a tenant.
 type share struct {
-	held     int64
-	small    int64 // of held, in reservations that are not large
-	accounts int
+	held      int64
+	small     int64 // of held, in reservations that are not large
+	accounts  int
+	overtakes int // see overtake.go
 }
 
 func (p *Pool) openAccount(o Owner) *account {
@@ -43,9 +44,11 @@ func (p *Pool) openAccount(o Owner) *account {
 func (p *Pool) closeAccount(o Owner, a *account) {
 	delete(p.accounts, o)
 	p.free = append(p.free, a)
+	a.alone.overtakes = 0
 	a.share.accounts--
 	if o.Tenant != "" && a.share.accounts == 0 {
 		delete(p.tenants, o.Tenant)
+		a.share.overtakes = 0
 		p.freeShares = append(p.freeShares, a.share)
 	}
 }

@@ -31,7 +31,7 @@ type Reservation struct {
 	account *account // nil before the first Reserve
 	held    int64
 	small   int64     // held, unless the reservation was large at its last change
-	seq     uint64    // order of the first Reserve
+	seq     int64     // order of the first Reserve; negative if it passes the earlier ones
 	need    int64     // additional bytes, while waiting
 	since   time.Time // of that wait
 	turn    time.Time // of its first wait, less any head start
@@ -53,7 +53,7 @@ type Pool struct {
 	used     int64        // excludes overflow
 	overflow *Reservation // holder of the overflow slot; never nil while a reservation waits
 	waiting  int
-	seq      uint64
+	seq      int64
 	accounts map[Owner]*account
 	tenants  map[string]*share
 
@@ -114,7 +114,7 @@ func (p *Pool) Reserve(r *Reservation, n int64) bool {
 	r.since = time.Now()
 	if r.turn.IsZero() {
 		r.turn = r.since
-		if r.Fast {
+		if r.Fast || r.Overtakes() {
 			r.turn = r.turn.Add(-headStart)
 		}
 	}
@@ -188,6 +188,10 @@ func (p *Pool) register(r *Reservation) {
 		r.account = p.openAccount(r.Owner)
 	}
 	r.account.reservations++
+	if share := r.account.share; share.overtakes > 0 {
+		share.overtakes--
+		r.seq = -r.seq
+	}
 }
 
 func (p *Pool) fits(r *Reservation, n int64) bool {
@@ -298,5 +302,5 @@ func (p *Pool) dequeue(r *Reservation) bool {
 }
 
 func (r *Reservation) queueIndex() (i int, queued bool) {
-	return slices.BinarySearchFunc(r.account.waiting, r.seq, func(w *Reservation, seq uint64) int { return cmp.Compare(w.seq, seq) })
+	return slices.BinarySearchFunc(r.account.waiting, r.seq, func(w *Reservation, seq int64) int { return cmp.Compare(w.seq, seq) })
 }

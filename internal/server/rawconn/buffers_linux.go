@@ -59,6 +59,9 @@ func (c Conn) Silence() time.Duration {
 	return time.Duration(c.tcpInfo().Last_data_recv) * time.Millisecond
 }
 
+// Received returns the total bytes that have arrived in order.
+func (c Conn) Received() uint64 { return c.tcpInfo().Bytes_received }
+
 // LimitUnsent makes writes block while the kernel holds that many bytes that it has not sent yet.
 func (c Conn) LimitUnsent(bytes int) bool {
 	return c.setOption(unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes)

@@ -18,4 +18,5 @@ func (c Conn) UnreadMemory() int       { return 0 }
 func (c Conn) ShrinkReceiveBuffer(int) {}
 func (c Conn) WindowOpen() bool        { return false }
 func (c Conn) Silence() time.Duration  { return 0 }
+func (c Conn) Received() uint64        { return 0 }
 func (c Conn) Unsent() int             { return 0 }

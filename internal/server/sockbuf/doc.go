@@ -22,12 +22,19 @@
 // # A shared link
 //
 // Devices behind one link need the opposite. If all of their requests arrive at once, all are slow and time out, and
-// their retries compete with what their kernels still send of the abandoned ones. So a request gets no buffer before
-// it has memory, unless its initial buffer has filled at a rate that brings the rest in time. On a link of its own, it
-// does. On a shared one, that rate falls with each request that arrives, so their number limits itself.
+// their retries compete with what their kernels still send of the abandoned ones. So a request gets its buffer with
+// its memory. While it waits, it gets one only in these cases (links.go):
 //
-// A very slow link of its own looks the same, and so does a starved machine. Such a request gets its buffer once
-// the impatient clients have timed out anyway.
+//  1. Its initial buffer has filled at a rate that brings the rest within the shortest timeout. On a shared link,
+//     that rate falls with each request that arrives, so their number limits itself. This case ends once the
+//     link is known to be shared.
+//  2. Its tenant's links are separate. A slow link of its own fails the first test too, and its client has no time
+//     to lose. But as the initial buffers fill up, their senders stop. The tenant's rate then falls with separate
+//     links, and stays the same with a shared one.
+//  3. Nothing is known, and so few wait that they can do little harm. As they arrive, a shared link shows itself.
+//  4. It has waited so long that the impatient clients have timed out anyway.
+//
+// A fleet with a tenant for each device gives no evidence, so only the first and the last case apply to it.
 //
 // # Shrinking
 //
