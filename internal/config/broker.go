@@ -113,7 +113,8 @@ type Broker struct {
 
 	Build admin.Build // version information
 
-	MemoryLimit int64 // bytes that the process may use (memory.limit); 0 if unknown
+	MemoryLimit   int64 // bytes that the process may use (memory.limit); 0 if unknown
+	MemoryCeiling int64 // bytes at which the kernel kills it; 0 if unknown, and before ApplyMemoryLimit
 }
 
 // Mechanisms returns the SASL mechanisms enabled on the named listener.

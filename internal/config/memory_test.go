@@ -16,16 +16,16 @@ func TestDetectMemoryLimit(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
 		cgroup, system memlimit.Provider
-		want           int64
+		want, ceiling  int64
 	}{
-		{"cgroup limit", memlimit.Limit(512 << 20), ram, 512 << 20},
-		{"no cgroup limit", unknown, ram, 2 << 30},
-		{"cgroup limit above RAM", memlimit.Limit(1 << 50), ram, 2 << 30},
-		{"RAM unknown", memlimit.Limit(512 << 20), unknown, 512 << 20},
-		{"both unknown", unknown, unknown, 0},
+		{"cgroup limit", memlimit.Limit(512 << 20), ram, 512 << 20, 512 << 20},
+		{"no cgroup limit", unknown, ram, 2 << 30, 8 << 30},
+		{"cgroup limit above RAM", memlimit.Limit(1 << 50), ram, 2 << 30, 8 << 30},
+		{"RAM unknown", memlimit.Limit(512 << 20), unknown, 512 << 20, 512 << 20},
+		{"both unknown", unknown, unknown, 0, 0},
 	} {
-		if got := detectMemoryLimit(tt.cgroup, tt.system); got != tt.want {
-			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
+		if got, ceiling := detectMemoryLimit(tt.cgroup, tt.system); got != tt.want || ceiling != tt.ceiling {
+			t.Errorf("%s: got %d below %d, want %d below %d", tt.name, got, ceiling, tt.want, tt.ceiling)
 		}
 	}
 }

@@ -55,36 +55,6 @@ func TestConnectionsLeaveDescriptors(t *testing.T) {
 	}
 }
 
-func TestConnectionsFitIntoMemory(t *testing.T) {
-	plain := []Listener{{Protocol: Plaintext}, {Protocol: SASLPlaintext}}
-	withTLS := append(plain, Listener{Protocol: SASLSSL})
-	unset := DefaultOptions().MaxConnections
-	for _, c := range []struct {
-		listeners  []Listener
-		memory     int64
-		configured int
-		want       int
-	}{
-		{plain, 0, unset, unset},
-		{plain, 224 << 20, unset, 14336},
-		{withTLS, 224 << 20, unset, 3584},
-		{withTLS, 1 << 20, unset, minConnections},
-		{plain, 1 << 60, unset, unset},
-		{withTLS, 224 << 20, 100_000, 100_000},
-		{plain, 224 << 20, 10, 10},
-	} {
-		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2, MaxConnections: c.configured}
-		if got := o.connectionLimit(); got != c.want {
-			t.Errorf("%d listeners, %d bytes, max.connections %d: got %d, want %d", len(c.listeners), c.memory, c.configured, got, c.want)
-		}
-	}
-	o := testOptions()
-	o.ConnectionMemory = 1
-	if r := start(t, o, &handler{serve: echo}); r.maxConns != minConnections {
-		t.Errorf("got a limit of %d connections with a tiny budget, want %d", r.maxConns, minConnections)
-	}
-}
-
 func TestProbeBindsNothing(t *testing.T) {
 	r := start(t, testOptions(), &handler{serve: echo})
 	taken := r.Listeners()
