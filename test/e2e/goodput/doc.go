@@ -4,7 +4,7 @@
 // A fleet is one process with many clients of one library. The programs are in testdata and in
 // scripts/clients/go/fleet, and take these arguments:
 //
-//	produce|fetch|upload|backfill SERVER TOPIC USER CLIENTS CA_FILE
+//	produce|fetch|upload|backfill|backlog SERVER TOPIC USER CLIENTS CA_FILE
 //
 // The clients log in with PLAIN. USER is also their password and their group. An empty CA_FILE turns
 // TLS off. Consumers start at the oldest record, and kafka-go asks for acknowledgements. All other
@@ -16,18 +16,32 @@
 // Only the Go libraries have upload. Each client is then a device with an uplink of 1 Mbit/s, which sends 60
 // records at once, as after an outage. That needs Linux.
 //
+// With backlog, each line of the input is a number of records, which every client then sends at once. KafkaJS and
+// aiokafka lack it.
+//
 // Only kafka-go has backfill. Each client then sends 100 records ten times, with zstd. They are mostly zeros.
 //
 // A program prints these lines:
 //
-//	ready                           its runtime is loaded; the clients begin when its input is closed
+//	ready                           its runtime is loaded; the clients begin when its input is closed, or has a line
 //	read NUMBER                     a consumer has got a record
 //	acked FIRST COUNT NANOSECONDS   a producer of a Go library has sent these records without an error
 //	error TEXT                      the library has returned an error to the application
 //	done                            all producers have finished
 //
-// One fleet consists of rsyslog daemons, which scripts/install-soak.sh provides. Each kaasd has memory.limit=512MiB.
+// One fleet consists of rsyslog daemons, which scripts/install-soak.sh provides. Outside the table of links, each kaasd has
+// memory.limit=512MiB.
 //
 // TestMixedLoad runs several of these fleets and other tenants at once in a container, on the newest release and
 // on the current code. It needs the right to create cgroups.
+//
+// # The table of links
+//
+// TestTableOfLinks runs 25 fleets, in which each pair of a link, a library, a limit, a memory.limit, a listener and a
+// neighbor meets. A seed chooses each fleet's size and backlog. The broker and its sockets must stay within
+// memory.limit, and a quiet team that writes 500 kB five times a second must not wait for the fleet.
+//
+// A backlog can be too much for any broker. So a fleet that loses records, or stores over 3% twice, also runs on
+// 0.10.0, on 0.11.0 and on Kafka with the same memory. It fails if one of them does clearly better, or if the
+// manual's rules do not predict its timeouts.
 package goodput

@@ -7,8 +7,10 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -37,7 +39,7 @@ const (
 // fleet is the clients that share one limit.
 type fleet struct {
 	library   string
-	direction string // produce, upload, backfill or fetch
+	direction string // produce, upload, backlog, backfill or fetch
 	limit     string // quota, tenant or none
 
 	size      int    // the number of clients, if it is not the usual one
@@ -45,6 +47,11 @@ type fleet struct {
 	manyUsers bool   // each client has its own user
 	tenant    string // if set, it is the user's name
 	round     int    // distinguishes the topics of fleets that are otherwise equal
+
+	// Only for the direction backlog.
+	backlogs []int          // the records that each client sends in each call
+	between  func(next int) // precedes each call but the first
+	patience time.Duration
 }
 
 func producers(library, limit string) fleet {
@@ -68,6 +75,12 @@ func (f fleet) records() int {
 		return f.clients() * perDevice
 	case "backfill":
 		return f.clients() * perBackfill
+	case "backlog":
+		total := 0
+		for _, count := range f.backlogs {
+			total += f.clients() * count
+		}
+		return total
 	}
 	return f.clients() * perClient
 }
@@ -96,7 +109,7 @@ func (f fleet) user() string {
 
 // partitions returns those of its topic. With one, a device's backlog or a backfill's call is one request.
 func (f fleet) partitions() int32 {
-	if f.direction == "upload" || f.direction == "backfill" {
+	if f.direction == "upload" || f.direction == "backlog" || f.direction == "backfill" {
 		return 1
 	}
 	return 3
@@ -115,7 +128,9 @@ func (f fleet) command(to target) *exec.Cmd {
 	}
 	switch f.library {
 	case "java":
-		return harness.Java(harness.KafkaClassPath(), "testdata/Fleet.java", args...)
+		cmd := harness.Java(harness.KafkaClassPath(), "testdata/Fleet.java", args...)
+		cmd.Args = slices.Insert(cmd.Args, 1+len(harness.QuickJVM), "-Xmx2g") // for all backlogs
+		return cmd
 	case "librdkafka", "aiokafka":
 		return run(harness.Cache("venv", "bin", "python"), "testdata/fleet.py", f.library)
 	case "kafkajs":
@@ -168,7 +183,7 @@ func numberedValue(record, size int) []byte {
 	return value
 }
 
-// run returns when the fleet has finished, or has taken twice the time that its limit needs.
+// run returns when the fleet has finished, or has used up its patience, by default twice what its limit needs.
 // It begins a delay after all fleets have loaded, so that their start does not count as its time.
 func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*outcome, error) {
 	loaded := sync.OnceFunc(loading.Done)
@@ -193,14 +208,16 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 	timeout := time.AfterFunc(harness.Timeout, p.Kill)
 	o := &outcome{distinct: map[string]bool{}}
 	o.start = time.Now()
+	var feeding sync.WaitGroup
+	defer feeding.Wait()
 	for lines := bufio.NewScanner(output); !o.finished && lines.Scan(); {
 		switch event, detail, _ := strings.Cut(lines.Text(), " "); event {
 		case "ready":
 			loaded()
 			loading.Wait()
 			time.Sleep(delay)
-			begin.Close()
-			timeout.Reset(2 * f.needed())
+			feeding.Go(func() { f.feed(begin) })
+			timeout.Reset(cmp.Or(f.patience, 2*f.needed()))
 			o.start = time.Now()
 		case "read":
 			o.add(detail)
@@ -224,6 +241,17 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 		return nil, fmt.Errorf("%s exited early:\n%s", f.name(), p.Tail())
 	}
 	return o, nil
+}
+
+// feed lets the clients begin.
+func (f fleet) feed(input io.WriteCloser) {
+	defer input.Close()
+	for i, count := range f.backlogs {
+		if i > 0 {
+			f.between(i)
+		}
+		fmt.Fprintln(input, count)
+	}
 }
 
 func newClient(t *testing.T, to target, options ...kgo.Opt) *kgo.Client {

@@ -3,12 +3,8 @@
 package goodput
 
 import (
-	"slices"
-	"sync"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/codec/record"
 	"kaasd/test/harness"
@@ -27,31 +23,17 @@ func unlimitedFleet(library string) []fleet {
 	return []fleet{f}
 }
 
-// Each run has its own link and mostly waits, so they overlap.
-func TestFleetOnANarrowLink(t *testing.T) {
+// With a user for each device, each is a light tenant. The table of links has one user.
+func TestManyUsersOnANarrowLink(t *testing.T) {
 	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}
-	var runs sync.WaitGroup
-	defer runs.Wait()
-	for _, b := range comparedBrokers {
-		for name, manyUsers := range map[string]bool{b.name: false, b.name + "-60-users": true} {
-			if manyUsers && b.name != "kaasd" {
-				continue
-			}
-			test := func(t *testing.T) {
-				fleets := unlimitedFleet("sarama")
-				fleets[0].manyUsers = manyUsers
-				o := measure(t, b.start(t, across(narrowLink(t, 9)), fleets, b.settings...), fleets)[0]
-				missing := o.missing(fleets[0].records())
-				t.Logf("%s: %d missing, %d copies", name, missing, o.copies)
-				if b.name == "kaasd" && missing+len(o.errors) > 0 {
-					t.Errorf("got %d missing records and the errors %q, want none", missing, o.errors)
-				}
-			}
-			runs.Go(func() { t.Run(name, test) })
-		}
+	fleets := unlimitedFleet("sarama")
+	fleets[0].manyUsers = true
+	o := measure(t, runSingleNode(t, across(narrowLink(t, 9)), fleets), fleets)[0]
+	if missing := o.missing(fleets[0].records()); missing+len(o.errors) > 0 {
+		t.Errorf("got %d missing records and the errors %q, want none", missing, o.errors)
 	}
 }
 
@@ -77,51 +59,6 @@ func TestNearbyTeamBesideANarrowLink(t *testing.T) {
 	}
 	if theirs, ran := p99["apache"]; ran && p99["kaasd"] >= theirs {
 		t.Errorf("got a p99 of %v, want less than Kafka's %v", p99["kaasd"], theirs)
-	}
-}
-
-// writeSteadily warms the broker up, and then writes 500 kB five times a second. stop returns the sorted
-// latencies of the writes that were due between two times.
-func writeSteadily(t *testing.T, to target) (stop func(from, until time.Time) []time.Duration) {
-	harness.CreateTopic(t, []string{to.plain}, "nearby", 1, nil)
-	client := newClient(t, to, kgo.DefaultProduceTopic("nearby"))
-	value := numberedValue(0, 500_000)
-	write := func() {
-		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil {
-			t.Errorf("the nearby team's write: %v", err)
-		}
-	}
-	for range 20 {
-		write()
-	}
-	took := map[time.Time]time.Duration{}
-	stopping := make(chan struct{})
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		for due := time.Now(); ; due = due.Add(200 * time.Millisecond) {
-			select {
-			case <-stopping:
-				return
-			case <-time.After(time.Until(due)):
-				write()
-				took[due] = time.Since(due)
-			}
-		}
-	})
-	end := sync.OnceFunc(func() {
-		close(stopping)
-		writing.Wait()
-	})
-	t.Cleanup(end)
-	return func(from, until time.Time) (latencies []time.Duration) {
-		end()
-		for due, latency := range took {
-			if due.After(from) && due.Before(until) {
-				latencies = append(latencies, latency)
-			}
-		}
-		slices.Sort(latencies)
-		return latencies
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/test/harness"
-	"kaasd/test/harness/container"
 	"kaasd/test/harness/link"
 	"kaasd/test/harness/sandbox"
 	"kaasd/test/soak"
@@ -32,12 +31,8 @@ func checkStoredOnce(t *testing.T, to target, f fleet) {
 	}
 }
 
+// The table of links has neither a user for each device, nor a cluster.
 func TestDevicesWithSeparateLinks(t *testing.T) {
-	f := devices("kafka-go")
-	checkStoredOnce(t, runSingleNode(t, nearby, []fleet{f}), f)
-}
-
-func TestDevicesOfEachKind(t *testing.T) {
 	soak.Only(t)
 	manyUsers := devices("kafka-go")
 	manyUsers.manyUsers = true
@@ -46,36 +41,13 @@ func TestDevicesOfEachKind(t *testing.T) {
 		fleet fleet
 		start starter
 	}{
-		{"franz-go", devices("franz-go"), runSingleNode},
-		{"sarama", devices("sarama"), runSingleNode},
 		{"200-users", manyUsers, runSingleNode},
 		{"cluster", devices("kafka-go"), runClusterWithTLS},
-		{"apache", devices("kafka-go"), runKafka},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			checkStoredOnce(t, tt.start(t, nearby, []fleet{tt.fleet}), tt.fleet)
 		})
 	}
-}
-
-// runFastFleet starts 200 producers of another tenant, and returns when their buffers have had time to grow.
-func runFastFleet(t *testing.T, to target) {
-	batch := container.Batch(t, "none", 900, 925)
-	load := container.StartLoad(t, to.plain, nil, container.Clients{ID: container.Busy, Connections: 200, Batch: batch})
-	load.Measure(3 * time.Second)
-	t.Cleanup(func() {
-		if r := load.Measure(0)[container.Busy]; r.Err != nil {
-			t.Errorf("the fast fleet: %v", r.Err)
-		}
-	})
-}
-
-func TestDevicesBesideAFastFleet(t *testing.T) {
-	soak.Only(t)
-	f := devices("kafka-go")
-	to := runSingleNode(t, nearby, []fleet{f})
-	runFastFleet(t, to)
-	checkStoredOnce(t, to, f)
 }
 
 // leaveDistantFleet lets 100 producers of another tenant write 2 MB each across a link. They stay connected.

@@ -3,6 +3,7 @@
 package goodput
 
 import (
+	"context"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
@@ -18,14 +19,16 @@ import (
 
 	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/test/harness"
+	"kaasd/test/harness/container"
 )
 
 // target is a running broker or cluster with a user and a limit for each fleet.
 type target struct {
-	plain  string // host:port without a login or a limit
-	login  string // host:port for the fleets
-	caFile string // empty without TLS
-	from   site
+	plain   string // host:port without a login or a limit
+	login   string // host:port for the fleets
+	caFile  string // empty without TLS
+	from    site
+	process *harness.Process // nil for a cluster
 }
 
 // site is where the fleets run.
@@ -66,16 +69,23 @@ func loginFlags(t *testing.T, fleets []fleet) []string {
 	return []string{"--sasl-enabled-mechanisms=PLAIN", "--credentials-file=" + credentials}
 }
 
-// limitFlags returns the flags that define the fleets' users and limits, and the broker's memory.
+// limitFlags returns the flags that define the fleets' users and limits, their neighbors, and the broker's memory.
 func limitFlags(t *testing.T, fleets []fleet) []string {
 	var quotas, pools []string
 	for _, f := range fleets {
+		key := "fetch"
+		if f.produces() {
+			key = "produce"
+		}
 		switch f.limit {
 		case "quota":
-			quotas = append(quotas, fmt.Sprintf("{user: %s, %s: %d}", f.name(), f.direction, rate))
+			quotas = append(quotas, fmt.Sprintf("{user: %s, %s: %d}", f.name(), key, rate))
 		case "tenant":
-			pools = append(pools, fmt.Sprintf("{name: %s, users: [%[1]s], %s: %d}", f.name(), f.direction, rate))
+			pools = append(pools, fmt.Sprintf("{name: %s, users: [%[1]s], %s: %d}", f.name(), key, rate))
 		}
+	}
+	for _, id := range []string{container.Quiet, container.Busy} {
+		pools = append(pools, fmt.Sprintf("{name: %s, client_ids: [%[1]s]}", id))
 	}
 	policy := fmt.Sprintf("version: 1\nquotas: [%s]\npools: [%s]", strings.Join(quotas, ","), strings.Join(pools, ","))
 	return append(loginFlags(t, fleets),
@@ -83,10 +93,14 @@ func limitFlags(t *testing.T, fleets []fleet) []string {
 		"--quota-policy-file="+writeFile(t, "policy.yaml", policy))
 }
 
-func tlsFlags(t *testing.T, ca *certificatetest.Authority, address string) []string {
+func issueFor(t *testing.T, ca *certificatetest.Authority, address string) certificatetest.Pair {
 	ip, _, _ := strings.Cut(address, ":")
 	addIP := func(c *x509.Certificate) { c.IPAddresses = append(c.IPAddresses, net.ParseIP(ip)) }
-	cert, key := ca.Issue(t, pkix.Name{CommonName: "broker"}, nil, addIP).Write(t, t.TempDir())
+	return ca.Issue(t, pkix.Name{CommonName: "broker"}, nil, addIP)
+}
+
+func tlsFlags(t *testing.T, ca *certificatetest.Authority, address string) []string {
+	cert, key := issueFor(t, ca, address).Write(t, t.TempDir())
 	return []string{"--tls-cert-file=" + cert, "--tls-key-file=" + key}
 }
 
@@ -95,10 +109,15 @@ func addListener(b *harness.Broker, protocol, address string) {
 }
 
 func runSingleNode(t *testing.T, from site, fleets []fleet, settings ...string) target {
-	b := harness.NewBroker(harness.Binary(t), t.TempDir(), append(limitFlags(t, fleets), settings...)...)
+	return runBinary(t, harness.Binary(t), from, fleets, settings...)
+}
+
+func runBinary(t *testing.T, binary string, from site, fleets []fleet, settings ...string) target {
+	b := harness.NewBroker(binary, t.TempDir(), append(limitFlags(t, fleets), settings...)...)
 	to := target{plain: b.Address, login: from.freeAddress(), from: from}
 	addListener(b, "SASL_PLAINTEXT", to.login)
 	b.Run(t)
+	to.process = b.Process
 	return to
 }
 
@@ -119,38 +138,47 @@ func runClusterWithTLS(t *testing.T, from site, fleets []fleet, settings ...stri
 }
 
 func runKafka(t *testing.T, from site, fleets []fleet, settings ...string) target {
+	return runKafkaWith(t, harness.ServerJVM, from, fleets, settings...)
+}
+
+func runKafkaWith(t *testing.T, jvm []string, from site, fleets []fleet, settings ...string) target {
 	logins := "org.apache.kafka.common.security.plain.PlainLoginModule required"
-	var quotas []kadm.AlterClientQuotaEntry
 	for _, user := range usersOf(fleets) {
 		logins += fmt.Sprintf(" user_%s=%[1]q", user)
 	}
-	for _, f := range fleets {
-		if f.limit == "none" {
-			continue
-		}
-		user := f.name()
-		key := "consumer_byte_rate"
-		if f.produces() {
-			key = "producer_byte_rate"
-		}
-		quotas = append(quotas, kadm.AlterClientQuotaEntry{
-			Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
-			Ops:    []kadm.AlterClientQuotaOp{{Key: key, Value: rate}},
-		})
-	}
 	to := target{login: from.freeAddress(), from: from}
-	to.plain = harness.RunKafka(t, harness.ServerJVM,
+	k := harness.RunKafka(t, jvm,
 		"listeners=${listeners},SASL_PLAINTEXT://"+to.login,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
 		"sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+logins+";",
 		"group.initial.rebalance.delay.ms=3000", // the default of both brokers
 		strings.Join(settings, "\n"),
-	).Address
-	results, err := kadm.NewClient(newClient(t, to)).AlterClientQuotas(t.Context(), quotas)
-	harness.Must(t, err)
-	for _, r := range results {
-		harness.Must(t, r.Err)
+	)
+	to.plain = k.Address
+	to.process = k.Process
+	admin := kadm.NewClient(newClient(t, to))
+	for _, f := range fleets {
+		if f.limit != "none" {
+			harness.Must(t, f.setQuota(t.Context(), admin))
+		}
 	}
 	return to
+}
+
+// setQuota limits the fleet's user through the API.
+func (f fleet) setQuota(ctx context.Context, admin *kadm.Client) error {
+	user := f.name()
+	key := "consumer_byte_rate"
+	if f.produces() {
+		key = "producer_byte_rate"
+	}
+	results, err := admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: key, Value: rate}},
+	}})
+	if err != nil {
+		return err
+	}
+	return results[0].Err
 }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import java.util.Scanner;
 import java.util.concurrent.ThreadLocalRandom;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -22,6 +23,10 @@ public final class Fleet {
         String topic = args[2];
         String user = args[3];
         Properties settings = connection(args[1], user, args[5]);
+        if (args[0].equals("backlog")) {
+            sendBacklogs(settings, topic, Integer.parseInt(args[4]));
+            return;
+        }
         List<Thread> clients = new ArrayList<>();
         for (int i = 0; i < Integer.parseInt(args[4]); i++) {
             int client = i;
@@ -38,6 +43,33 @@ public final class Fleet {
         System.out.println("ready");
         System.in.readAllBytes();
         clients.forEach(Thread::start);
+        finish(clients);
+    }
+
+    private static void sendBacklogs(Properties settings, String topic, int size) throws InterruptedException {
+        List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
+        for (int i = 0; i < size; i++) {
+            producers.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
+        }
+        System.out.println("ready");
+        List<Thread> calls = new ArrayList<>();
+        int next = 0;
+        try (Scanner input = new Scanner(System.in, StandardCharsets.US_ASCII)) {
+            while (input.hasNextInt()) {
+                int count = input.nextInt();
+                for (var producer : producers) {
+                    int first = next;
+                    Thread call = new Thread(() -> send(producer, topic, first, count));
+                    call.start();
+                    calls.add(call);
+                    next += count;
+                }
+            }
+        }
+        finish(calls);
+    }
+
+    private static void finish(List<Thread> clients) throws InterruptedException {
         for (Thread client : clients) {
             client.join();
         }
@@ -60,19 +92,22 @@ public final class Fleet {
 
     private static void produce(KafkaProducer<byte[], byte[]> producer, String topic, int client) {
         for (int call = 0; call < CALLS; call++) {
-            for (int i = 0; i < RECORDS_PER_CALL; i++) {
-                byte[] value = new byte[RECORD_BYTES];
-                ThreadLocalRandom.current().nextBytes(value);
-                String number = String.format("%08d", (client * CALLS + call) * RECORDS_PER_CALL + i);
-                System.arraycopy(number.getBytes(StandardCharsets.US_ASCII), 0, value, 0, NUMBER_BYTES);
-                producer.send(new ProducerRecord<>(topic, value), (stored, error) -> {
-                    if (error != null) {
-                        System.out.println("error " + error);
-                    }
-                });
-            }
-            producer.flush();
+            send(producer, topic, (client * CALLS + call) * RECORDS_PER_CALL, RECORDS_PER_CALL);
         }
+    }
+
+    private static void send(KafkaProducer<byte[], byte[]> producer, String topic, int first, int count) {
+        for (int i = first; i < first + count; i++) {
+            byte[] value = new byte[RECORD_BYTES];
+            ThreadLocalRandom.current().nextBytes(value);
+            System.arraycopy(String.format("%08d", i).getBytes(StandardCharsets.US_ASCII), 0, value, 0, NUMBER_BYTES);
+            producer.send(new ProducerRecord<>(topic, value), (stored, error) -> {
+                if (error != null) {
+                    System.out.println("error " + error);
+                }
+            });
+        }
+        producer.flush();
     }
 
     private static void consume(KafkaConsumer<byte[], byte[]> consumer, String topic) {

@@ -36,13 +36,16 @@ def report_error(error: object) -> None:
         say(f"error {error!r}")
 
 
+def numbered(first: int, count: int) -> list[bytes]:
+    return [b"%08d" % (first + i) + os.urandom(RECORD_BYTES - NUMBER_BYTES) for i in range(count)]
+
+
 def calls_of(client: int) -> Iterator[list[bytes]]:
     for call in range(CALLS):
-        first = (client * CALLS + call) * RECORDS_PER_CALL
-        yield [b"%08d" % (first + i) + os.urandom(RECORD_BYTES - NUMBER_BYTES) for i in range(RECORDS_PER_CALL)]
+        yield numbered((client * CALLS + call) * RECORDS_PER_CALL, RECORDS_PER_CALL)
 
 
-def run_librdkafka(client: int) -> None:
+def librdkafka_settings() -> dict[str, str]:
     settings = {
         "bootstrap.servers": server,
         "security.protocol": protocol,
@@ -52,12 +55,35 @@ def run_librdkafka(client: int) -> None:
     }
     if ca_file:
         settings["ssl.ca.location"] = ca_file
+    return settings
+
+
+def send(producer: confluent_kafka.Producer, values: list[bytes]) -> None:
+    for value in values:
+        producer.produce(topic, value, on_delivery=lambda error, _: report_error(error))
+    producer.flush()
+
+
+def send_backlogs() -> None:
+    producers = [confluent_kafka.Producer(librdkafka_settings()) for _ in range(int(clients))]
+    say("ready")
+    calls = []
+    first = 0
+    for count in map(int, sys.stdin):
+        for producer in producers:
+            calls.append(threading.Thread(target=send, args=(producer, numbered(first, count))))
+            calls[-1].start()
+            first += count
+    for call in calls:
+        call.join()
+
+
+def run_librdkafka(client: int) -> None:
+    settings = librdkafka_settings()
     if direction == "produce":
         producer = confluent_kafka.Producer(settings)
         for values in calls_of(client):
-            for value in values:
-                producer.produce(topic, value, on_delivery=lambda error, _: report_error(error))
-            producer.flush()
+            send(producer, values)
         return
     consumer = confluent_kafka.Consumer({**settings, "group.id": user, "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
@@ -94,14 +120,21 @@ async def run_aiokafka_fleet() -> None:
     await asyncio.gather(*map(run_aiokafka, range(int(clients))))
 
 
-say("ready")
-sys.stdin.read()
-if library == "aiokafka":
-    asyncio.run(run_aiokafka_fleet())
-else:
+def run_fleet() -> None:
+    say("ready")
+    sys.stdin.read()
+    if library == "aiokafka":
+        asyncio.run(run_aiokafka_fleet())
+        return
     threads = [threading.Thread(target=run_librdkafka, args=(client,)) for client in range(int(clients))]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
+
+
+if direction == "backlog":
+    send_backlogs()
+else:
+    run_fleet()
 say("done")
