@@ -149,6 +149,26 @@ func TestWaitingRequestArrivesInTheKernel(t *testing.T) {
 	}
 }
 
+func TestArrivedRequestPassesOneThatIsStillOnItsWay(t *testing.T) {
+	t.Parallel()
+	o := testOptions()
+	o.RequestMemory = 16 << 20
+	r := start(t, o, &handler{serve: acknowledge})
+	for r.pools.produce.Stats().Waiting < 2 {
+		before := r.pools.produce.Stats()
+		stalled, _ := dialServed(t, r, nil)
+		stalled.send(padded(produceKey, 900_000)[:14_000])
+		eventually(t, "the request has memory or waits", func() bool { return r.pools.produce.Stats() != before })
+	}
+	open := r.open()
+	c, _ := dialServed(t, r, nil)
+	go c.Write(padded(produceKey, 900_000))
+	c.receive()
+	if got := r.open(); got != open+1 {
+		t.Errorf("it was served only once %d slow requests had been closed", open+1-got)
+	}
+}
+
 // The FIN is behind the request until the broker reads it, because a fixed buffer cannot grow.
 func TestRequestAbandonedDuringAWaitForMemoryIsDiscardedAndLetsItsRetryPass(t *testing.T) {
 	t.Parallel()

@@ -14,6 +14,7 @@
 //
 // An owner is light if it then holds at most an eighth of the pool. For a small
 // reservation only its other small ones count, so it still passes large ones.
+// One whose bytes have all arrived may use the middle column too (Pool.Arrived).
 //
 // A reservation that cannot grow waits. The owner that holds the least memory is
 // served first, and within an owner the oldest reservation. A client with many

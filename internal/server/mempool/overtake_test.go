@@ -37,3 +37,23 @@ func TestTimeoutLetsTwoNewRequestsOfItsTenantGoFirst(t *testing.T) {
 		t.Errorf("got the order %v, want %v", got, want)
 	}
 }
+
+func TestArrivedRequestPassesSlowOnesWithinThePartForFastOnes(t *testing.T) {
+	p := NewWithReserve(16*LargeBytes, nil)
+	var waiting []*Reservation
+	for len(waiting) < 4 {
+		r := &Reservation{Owner: Owner{Name: "fleet"}, Large: true}
+		if !p.Reserve(r, LargeBytes) && r != p.overflow {
+			waiting = append(waiting, r)
+		}
+	}
+	var got []bool
+	for _, r := range slices.Backward(waiting) {
+		p.Arrived(r)
+		p.Arrived(r)
+		got = append(got, ready(r))
+	}
+	if want := []bool{true, true, false, false}; !slices.Equal(got, want) || p.Stats().Used != 14*LargeBytes {
+		t.Errorf("got %v with %d bytes used, want %v with fourteen sixteenths", got, p.Stats().Used, want)
+	}
+}

@@ -239,10 +239,26 @@ func (p *Pool) grant() {
 		if r == nil {
 			return
 		}
-		p.dequeue(r)
-		p.add(r, r.need)
-		r.need = 0
-		close(r.ready)
+		p.wake(r)
+	}
+}
+
+func (p *Pool) wake(r *Reservation) {
+	p.dequeue(r)
+	p.add(r, r.need)
+	r.need = 0
+	close(r.ready)
+}
+
+// Arrived grants a waiting reservation whose bytes are all in the kernel, if it fits into the part for fast ones.
+// It needs that only for a moment, while each slow request before it would take seconds.
+// Any goroutine may call it, but not after the reservation's Release.
+func (p *Pool) Arrived(r *Reservation) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, queued := r.queueIndex()
+	if queued && p.used+r.need <= p.limit-p.headroom/2 && r.held+r.need <= p.perRequest {
+		p.wake(r)
 	}
 }
 

@@ -19,6 +19,8 @@ const (
 	sampleInterval = 500 * time.Millisecond
 	// mostEvidence is how many samples it takes to overturn a finding. A busy disk can leave a shared link idle.
 	mostEvidence = 4
+	// steadyRate is the part of its best rate that a full link keeps from one sample to the next.
+	steadyRate = 0.8
 )
 
 // links finds out whether the clients of a tenant share a link, for as long as one of its requests waits for
@@ -54,6 +56,9 @@ func (l *links) add(s sample) {
 		if s.senders >= 2*l.fewest.senders && l.fewest.suggestsSharing(s) {
 			l.shared = min(l.shared+1, mostEvidence)
 		}
+	// On a very full link, the senders hardly halve before their clients time out, and the rate then dips.
+	case l.shared >= 0 && s.senders > 0 && 3*s.senders <= 2*l.crowded.senders && s.rate >= steadyRate*l.crowded.rate:
+		l.shared = mostEvidence
 	case l.crowded.senders == 0 || l.crowded.senders < 2*s.senders: // too alike to compare
 	case s.suggestsSharing(l.crowded):
 		l.shared = min(l.shared+1, mostEvidence)
@@ -92,7 +97,7 @@ func (b *Budget) mayUseLink(g *grant, now time.Time) bool {
 			return false
 		}
 		filling := waited - g.socket.Silence()
-		g.arrivesInTime = float64(g.lacking)*filling.Seconds() <= float64(g.socket.Unread())*inTime.Seconds()
+		g.arrivesInTime = float64(g.wait.Lacking)*filling.Seconds() <= float64(g.socket.Unread())*inTime.Seconds()
 	}
 	return b.links[g.tenant].admit(waited, g.arrivesInTime)
 }
@@ -106,12 +111,12 @@ func (b *Budget) sampleLinks(now time.Time) {
 	b.sampledAt = now
 	samples := map[turns.Tenant]*sample{}
 	for g := range b.grants {
-		if g.lacking > 0 {
+		if g.wait.Lacking > 0 {
 			samples[g.tenant] = &sample{}
 		}
 	}
 	for g := range b.grants {
-		if s := samples[g.tenant]; s != nil && (g.lacking > 0 || !g.watchedSince.IsZero()) {
+		if s := samples[g.tenant]; s != nil && (g.wait.Lacking > 0 || !g.watchedSince.IsZero()) {
 			s.add(g, previous, now)
 		}
 	}
@@ -138,7 +143,7 @@ func (s *sample) add(g *grant, previous, now time.Time) {
 	if bytes > 0 {
 		s.senders++
 	}
-	if g.lacking > 0 && !g.hasGrown() {
+	if g.wait.Lacking > 0 && !g.hasGrown() {
 		s.waiting++
 	} else if bytes > 0 {
 		s.served++

@@ -31,7 +31,7 @@ func (b *broker) newSite(tenant string, reading, waiting, rate int, shared bool)
 
 func (s *site) join(tenant string, size int) {
 	for _, c := range s.fleet(tenant, near, size) {
-		c.BeginWait(c.tenant, requestBytes, false, s.now)
+		c.BeginWait(c.tenant, Wait{Lacking: requestBytes}, s.now)
 		c.unread = burst
 		s.waiting = append(s.waiting, c)
 	}
@@ -193,11 +193,22 @@ func TestRequestThatOvertakesGetsTheNextBuffer(t *testing.T) {
 	b.pass(time.Second)
 	retry := b.connect("a", far)
 	waitForMemory([]*client{retry}, 600_000)
-	retry.BeginWait(retry.tenant, 600_000, true, b.now)
+	retry.BeginWait(retry.tenant, Wait{Lacking: 600_000, Overtakes: true}, b.now)
 	b.pass(time.Second)
 	fleet[slices.IndexFunc(fleet, func(c *client) bool { return c.holds(600_000) })].Close()
 	b.pass(tendInterval)
 	if !retry.holds(600_000) {
 		t.Errorf("got a buffer of %d, want the one that became free", retry.size)
+	}
+}
+
+// The samples are those of 125 producers behind 20 Mbit/s, which time out after the third.
+func TestDipOfAFullLinkIsNoSignOfSeparateOnes(t *testing.T) {
+	var l links
+	for _, s := range [][2]int{{117, 2748}, {87, 2411}, {61, 2362}, {47, 2024}, {45, 1494}, {50, 1643}, {86, 2420}} {
+		l.add(sample{senders: s[0], rate: float64(s[1])})
+	}
+	if l.admit(patient, true) {
+		t.Errorf("a waiting request may use the link, with the evidence %d", l.shared)
 	}
 }
