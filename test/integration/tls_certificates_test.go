@@ -24,8 +24,21 @@ import (
 // commonName sets a subject whose CN has the given ASN.1 tag. The value may be invalid
 // for that tag.
 func commonName(kind int, value string) func(*x509.Certificate) {
+	return subject(attribute(3, kind, value))
+}
+
+// attribute returns the attribute 2.5.4.id of a name.
+func attribute(id, kind int, value string) pkix.AttributeTypeAndValue {
+	return pkix.AttributeTypeAndValue{Type: asn1.ObjectIdentifier{2, 5, 4, id}, Value: asn1.RawValue{Tag: kind, Bytes: []byte(value)}}
+}
+
+// subject sets a subject with one RDN for each attribute. The last is the most specific.
+func subject(attributes ...pkix.AttributeTypeAndValue) func(*x509.Certificate) {
 	return func(c *x509.Certificate) {
-		name := pkix.RDNSequence{{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: asn1.RawValue{Tag: kind, Bytes: []byte(value)}}}}
+		var name pkix.RDNSequence
+		for _, a := range attributes {
+			name = append(name, pkix.RelativeDistinguishedNameSET{a})
+		}
 		var err error
 		if c.RawSubject, err = asn1.Marshal(name); err != nil {
 			panic(err)
@@ -110,10 +123,11 @@ func TestUnusualClientCertificates(t *testing.T) {
 	hour := func(from, until time.Duration) tls.Certificate {
 		return signed(certificatetest.Valid(time.Now().Add(from*time.Hour), time.Now().Add(until*time.Hour)))
 	}
-	two := func(c *x509.Certificate) {
-		cn := asn1.ObjectIdentifier{2, 5, 4, 3}
-		c.RawSubject, _ = asn1.Marshal(pkix.RDNSequence{{{Type: cn, Value: "alice"}}, {{Type: cn, Value: "evil"}}})
+	afterAlice := func(a pkix.AttributeTypeAndValue) tls.Certificate {
+		return signed(subject(attribute(3, asn1.TagUTF8String, "alice"), a))
 	}
+	oddLink := signed()
+	oddLink.Certificate = append(oddLink.Certificate, signed(commonName(asn1.TagOctetString, "link")).Certificate[0])
 	const tooLarge, unparsable = "too much TLS data", "failed to parse client certificate"
 	for _, s := range []clientCertCase{
 		{name: "known CN", cert: signed(), want: "User:carol"},
@@ -127,11 +141,17 @@ func TestUnusualClientCertificates(t *testing.T) {
 		{name: "truncated BMPString", cert: signed(commonName(asn1.TagBMPString, "\x00a\x00")), reason: unparsable},
 		{name: "not UTF-8", cert: signed(commonName(asn1.TagUTF8String, "al\xffice")), reason: unparsable},
 		{name: "OctetString", cert: signed(commonName(asn1.TagOctetString, "alice")), reason: unparsable},
+		{name: "GeneralString", cert: signed(commonName(asn1.TagGeneralString, "alice")), reason: unparsable},
+		{name: "a second CN as OctetString", cert: afterAlice(attribute(3, asn1.TagOctetString, "evil")), reason: unparsable},
+		{name: "a second CN as Null", cert: afterAlice(attribute(3, asn1.TagNull, "")), reason: unparsable},
+		{name: "x500UniqueIdentifier", cert: afterAlice(attribute(45, asn1.TagBitString, "\x00id")), reason: unparsable},
+		{name: "OctetString in the chain", cert: oddLink, reason: unparsable},
+		{name: "NumericString", cert: signed(commonName(asn1.TagNumericString, "42")), want: "User:CN=#12023432"},
 		{name: "controls", cert: named("alice\n\r\x1b[2J\u202e"), want: "User:CN=alice\n\r\x1b[2J\u202e"},
 		{name: "trailing newline", cert: named("alice\n"), want: "User:CN=alice\n"},
 		{name: "trailing space", cert: named("alice "), want: `User:CN=alice\ `},
 		{name: "attribute syntax in the CN", cert: named("alice,OU=admins"), want: `User:CN=alice\,OU\=admins`},
-		{name: "two common names", cert: signed(two), want: "User:CN=evil,CN=alice"},
+		{name: "two common names", cert: afterAlice(attribute(3, asn1.TagUTF8String, "evil")), want: "User:CN=evil,CN=alice"},
 		{name: "4 KB of name", cert: named(strings.Repeat("x", 4093)), want: "User:CN=" + strings.Repeat("x", 4093)},
 		{name: "one byte above the limit", cert: named(strings.Repeat("x", 4094)), afterHandshake: true, reason: "has 4097 bytes (at most 4096"},
 		{name: "32 KB of name", cert: named(strings.Repeat("\x00", 32<<10)), afterHandshake: true, reason: "has 98307 bytes (at most 4096"},

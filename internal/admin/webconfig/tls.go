@@ -120,10 +120,13 @@ func newTLSConfig(settings *tlsSettings) (*tls.Config, error) {
 	for _, id := range settings.Curves {
 		config.CurvePreferences = append(config.CurvePreferences, tls.CurveID(id))
 	}
+	config.VerifyConnection = certificate.CheckClientNames
 	if settings.AllowedSANs != nil && clientAuth != tls.NoClientCert {
 		// crypto/tls skips VerifyPeerCertificate for resumed sessions, where a removed name
 		// would keep access until its ticket expired.
-		config.VerifyConnection = func(state tls.ConnectionState) error { return verifySANs(state, settings.AllowedSANs) }
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			return cmp.Or(certificate.CheckClientNames(state), verifySANs(state, settings.AllowedSANs))
+		}
 	}
 	return config, nil
 }

@@ -303,6 +303,29 @@ func TestClientCertificateRequired(t *testing.T) {
 	}
 }
 
+func TestClientNameMustConsistOfStrings(t *testing.T) {
+	issuer := certificatetest.NewAuthority(t, "ca")
+	dir := t.TempDir()
+	issuer.Issue(t, pkix.Name{}, nil).Write(t, dir)
+	put(t, filepath.Join(dir, "ca.crt"), string(issuer.Cert))
+	path := filepath.Join(dir, "web.yml")
+	for _, sans := range []string{"", ", client_allowed_sans: [localhost]"} {
+		put(t, path, "tls_server_config: {cert_file: tls.crt, key_file: tls.key, client_ca_file: ca.crt, "+
+			"client_auth_type: RequireAndVerifyClientCert"+sans+"}\n")
+		address := serving(t, mustOpen(t, path, zap.NewNop()))
+		for _, value := range []any{"scraper", []byte("scraper")} {
+			name := pkix.Name{ExtraNames: []pkix.AttributeTypeAndValue{{Type: []int{2, 5, 4, 3}, Value: value}}}
+			client := issuer.Issue(t, name, nil).TLS()
+			config := &tls.Config{RootCAs: certificatetest.Pool(issuer), ServerName: "localhost"}
+			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &client, nil }
+			_, err := handshake(address, config)
+			if _, want := value.(string); (err == nil) != want {
+				t.Errorf("a common name of type %T%s: got %v, want it accepted: %t", value, sans, err, want)
+			}
+		}
+	}
+}
+
 func TestResumedSessionsAreVerified(t *testing.T) {
 	issuer, other := certificatetest.NewAuthority(t, "ca"), certificatetest.NewAuthority(t, "other")
 	roots := x509.NewCertPool()

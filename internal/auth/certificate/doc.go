@@ -16,5 +16,6 @@
 //     TLS still come up.
 //   - Unchanged files keep their tls.Config, so sessions can be resumed. Any change
 //     invalidates all session tickets, so no client outlasts the removal of its CA.
+//   - With every version of Go, the names in a client's chain consist of strings.
 //   - Errors, logs and metrics contain no key or password.
 package certificate

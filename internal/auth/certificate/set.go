@@ -60,7 +60,10 @@ func (s *set) configure(minVersion, maxVersion uint16) {
 		if auth != None && s.clientCAs.Pool == nil {
 			continue // a nil pool would trust the system's CAs
 		}
-		s.configs[auth] = &tls.Config{Certificates: certs, ClientAuth: kind, ClientCAs: s.clientCAs.Pool, MinVersion: minVersion, MaxVersion: maxVersion}
+		s.configs[auth] = &tls.Config{
+			Certificates: certs, MinVersion: minVersion, MaxVersion: maxVersion,
+			ClientAuth: kind, ClientCAs: s.clientCAs.Pool, VerifyConnection: CheckClientNames,
+		}
 	}
 }
 
