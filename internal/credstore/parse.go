@@ -91,6 +91,10 @@ func wrongKind(data []byte) *Finding {
 // part of an unquoted password.
 var quotedLetter = regexp.MustCompile(`character '[\pL\pN]'`)
 
+// badEscape matches the JSON syntax errors about an escape sequence. From Go 1.27 on, they quote
+// up to 12 characters, and their offset follows those.
+var badEscape = regexp.MustCompile(`escape|surrogate pair`)
+
 // decodeJSON converts a file to UTF-8 and checks that it is one JSON value.
 func decodeJSON(data []byte) ([]byte, *Finding) {
 	if len(data) > MaxSize {
@@ -110,6 +114,11 @@ func decodeJSON(data []byte) ([]byte, *Finding) {
 	line, hint := 1, ""
 	err = json.Unmarshal(text, new(struct{}))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		if badEscape.MatchString(syntax.Error()) {
+			line = lineOf(text, bytes.LastIndexByte(text[:syntax.Offset], '\\'))
+			const message = `the file is not JSON: invalid escape sequence in a string (write a backslash as \\)`
+			return nil, cmp.Or(wrongKind(text), badFile(line, message))
+		}
 		line = lineOf(text, int(syntax.Offset)-1)
 		hint = syntaxHint(text, int(syntax.Offset)-1)
 	}

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -84,6 +85,9 @@ func (f file) encode() []byte {
 // decodeFile reads a file. It rejects what the broker would reject, so that a manual edit
 // of the Secret cannot carry an invalid entry into later versions.
 func decodeFile(data []byte) (file, error) {
+	if !json.Valid(data) {
+		return nil, errors.New("the file is not JSON") // a syntax error may quote part of a key
+	}
 	var document struct{ Users []entry }
 	if err := json.Unmarshal(data, &document); err != nil {
 		return nil, err
