@@ -94,7 +94,7 @@ var warningMessages = [...]string{
 	UnknownQuota: "credentials: unknown quota fields are not enforced",
 	IgnoredACLs:  "credentials: some ACLs are ignored",
 	UnmatchedACL: "credentials: some ACLs may match nothing",
-	MistypedName: "credentials: some user names may be mistyped",
+	MistypedName: "credentials: some values of username or tlsCN may be mistyped",
 }
 
 // maxLoggedFields bounds the distinct quota fields that one warning lists.

@@ -209,6 +209,17 @@ func TestWarningsAreOneLineForEachKind(t *testing.T) {
 	}
 }
 
+func TestWarningOfAMistypedNameFitsBothFields(t *testing.T) {
+	for _, fields := range []string{`"username":"a ","tlsCN":"a"`, `"username":"a","tlsCN":"a "`} {
+		path := file(t)
+		write(t, path, `{"users":[{"authType":"tls",`+fields+`}]}`)
+		want := []string{"info credentials loaded", "warn credentials: some values of username or tlsCN may be mistyped"}
+		if diff := cmp.Diff(want, open(t, path).lines()); diff != "" {
+			t.Errorf("%s: %s", fields, diff)
+		}
+	}
+}
+
 func TestOpenRejectsInvalidFile(t *testing.T) {
 	path := file(t)
 	for text, want := range map[string]string{
