@@ -15,9 +15,9 @@ import (
 // topic IDs from v13.
 //
 // Differs from Kafka:
-//   - The response is limited to the client's quota balance, and is empty if the client
-//     is in debt. The first batch is always sent whole, so a batch larger than the quota
-//     cannot block a consumer.
+//   - The response is limited to the client's quota balance, and has no records if the
+//     client is in debt. The first batch is always sent whole, so a batch larger than the
+//     quota cannot block a consumer.
 //   - A consumer that uses little and has no backlog is served even in debt.
 //   - If a rate limit or fetch.max.bytes cuts responses, the partitions take turns.
 //   - The replica ID is ignored, and every fetch is charged as a consumer's.
@@ -44,7 +44,9 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	} else if err := f.closeSession(session); err != nil {
 		return nil, err
 	}
-	needsPartition := needsItsPartition(req, c.header.Version) // await drops the request's topics
+	// await drops the request's topics.
+	alwaysListed := crashesWithoutTopics(req, c.header.Version)
+	needsPartition := alwaysListed || needsItsPartition(req, c.header.Version)
 	if err := f.await(req); err != nil {
 		f.release()
 		return nil, err
@@ -54,6 +56,9 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 		return nil, err
 	}
 	if !f.reserveQuota() {
+		if alwaysListed {
+			return f.response(), nil
+		}
 		return f.withoutTopics(), nil
 	}
 	f.chargeTopics()

@@ -43,9 +43,21 @@ func (f *fetchCall) withoutTopics() *message.FetchResponse {
 // returns an error for a response without topics. It does not name itself in ApiVersions. Unlike
 // brod, its Client sends the session ID -1, and its Conn and Reader send the log start offset 0.
 func needsItsPartition(req *message.FetchRequest, version int16) bool {
-	if len(req.Topics) != 1 || len(req.Topics[0].Partitions) != 1 {
+	if !hasOnePartition(req) {
 		return false
 	}
 	isConn := version == 10 && req.Topics[0].Partitions[0].LogStartOffset == 0
 	return isConn || req.SessionID == -1
+}
+
+// crashesWithoutTopics reports whether a request looks like one of KafkaEx, which skips no offset
+// either. A response without topics crashes its consumer, and a few crashes restart the member. So
+// its partition is listed even if it is in debt. Unlike brod, it sends the log start offset 0.
+func crashesWithoutTopics(req *message.FetchRequest, version int16) bool {
+	sessionless := req.SessionID == 0 && req.SessionEpoch == -1
+	return version == 11 && sessionless && hasOnePartition(req) && req.Topics[0].Partitions[0].LogStartOffset == 0
+}
+
+func hasOnePartition(req *message.FetchRequest) bool {
+	return len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1
 }

@@ -2,12 +2,14 @@ package handlers
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/storagetest"
+	"kaasd/internal/tenant"
 )
 
 // brodFetch returns the default request of brod, which sends version 10.
@@ -15,6 +17,14 @@ func brodFetch(topic string) *message.FetchRequest {
 	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
 	req.MinBytes = 0
 	req.MaxWaitMs = 10_000
+	return req
+}
+
+// kafkaExFetch returns the default request of KafkaEx 1.1.0, which sends version 11.
+func kafkaExFetch(topic string) *message.FetchRequest {
+	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
+	req.MaxWaitMs = 10
+	req.Topics[0].Partitions[0].LogStartOffset = 0
 	return req
 }
 
@@ -52,6 +62,72 @@ func TestFetchWaitsForItsDownloadWhateverMinBytes(t *testing.T) {
 			p.expectFetch("first", 10, req, fetchOutcome{throttleMs: 1, took: 700 * time.Millisecond})
 			p.expectFetch("second", 10, req, fetchOutcome{topics: 1, hasRecords: true, took: 300 * time.Millisecond})
 		})
+	}
+}
+
+func TestKafkaExGetsItsPartitionDuringADownload(t *testing.T) {
+	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
+		p := r.connect(plainListener)
+		p.produce(12, "t", kafka.TopicID{}, batch("a"))
+		f.cold = true
+		p.expectFetch("cold", 11, kafkaExFetch("t"), fetchOutcome{topics: 1, took: 10 * time.Millisecond})
+	})
+}
+
+func TestOnlyKafkaExGetsItsPartitionInDebt(t *testing.T) {
+	changed := func(change func(*message.FetchRequest)) *message.FetchRequest {
+		req := kafkaExFetch("t")
+		change(req)
+		return req
+	}
+	limits := map[string]func(*fixture){
+		"quota": func(r *fixture) { r.set(entry("user", kafka.ConsumerByteRate, 1000.0)) },
+		"pool": func(r *fixture) {
+			pool := policy.Pool{Name: "all", Selector: policy.Selector{Users: []policy.Pattern{"*"}}, Limits: tenant.DefaultLimits()}
+			pool.Fetch = 1000
+			r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{pool}})
+		},
+	}
+	for limit, set := range limits {
+		for _, c := range []struct {
+			name    string
+			version int16
+			req     *message.FetchRequest
+			topics  int
+		}{
+			{"KafkaEx", 11, kafkaExFetch("t"), 1},
+			{"brod", 10, brodFetch("t"), 0},
+			{"brod with version 11", 11, brodFetch("t"), 0},
+			{"a later version", 12, kafkaExFetch("t"), 0},
+			{"a new session", 11, changed(func(r *message.FetchRequest) { r.SessionEpoch = 0 }), 0},
+			{"two topics", 11, changed(func(r *message.FetchRequest) { r.Topics = append(r.Topics, kafkaExFetch("idle").Topics...) }), 0},
+		} {
+			t.Run(limit+"/"+c.name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					r := newFixture(t, withKafkaModel)
+					r.topic("t", 1)
+					r.topic("idle", 1)
+					r.connect(plainListener).produce(12, "t", kafka.TopicID{}, sized(20_000))
+					set(r)
+					first := r.connect(plainListener).send(kafka.KeyFetch, 11, kafkaExFetch("t"))
+					if first.Mute == nil {
+						t.Fatal("the first fetch left no debt")
+					}
+					first.Mute.Done()
+					reply := r.connect(plainListener).send(kafka.KeyFetch, c.version, c.req)
+					resp := reply.message.(*message.FetchResponse)
+					if reply.Mute == nil || resp.ThrottleTimeMs < 1000 || len(resp.Responses) != c.topics {
+						t.Fatalf("got %+v, want %d topics, a throttle time and a muted connection", resp, c.topics)
+					}
+					reply.Mute.Done()
+					for _, topic := range resp.Responses {
+						if p := topic.Partitions[0]; p.ErrorCode != 0 || p.HighWatermark != 1 || len(deliveredIn(resp)) > 0 {
+							t.Errorf("got %+v, want the high watermark 1, and neither an error nor records", p)
+						}
+					}
+				})
+			})
+		}
 	}
 }
 
@@ -94,6 +170,7 @@ func TestTopicRuleShowsNoFalseGap(t *testing.T) {
 			{"beside records", 10, beside("full"), fetchOutcome{topics: 2, hasRecords: true}},
 			{"beside an error", 10, beside("unknown"), fetchOutcome{topics: 2}},
 			{"kafka-go's Conn", 10, conn, fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
+			{"KafkaEx", 11, kafkaExFetch("t"), fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
 			{"kafka-go's Client", 11, client, fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
 		} {
 			p.expectFetch(c.name, c.version, c.req, c.want)
