@@ -71,7 +71,7 @@ func (s *scramLogin) findCredential() {
 	s.credential = s.decoy(user) // always computed, so that timing does not reveal whether the user exists
 	if s.first.tokenAuth {
 		// The salt must differ from the decoy's, or comparing them would reveal real users.
-		s.credential.Salt = s.mechanism.HMAC(s.options.SaltKey, "token "+user)[:kafka.ScramSaltSize]
+		s.credential.Salt = kafka.ScramSalt(s.mechanism.HMAC(s.options.SaltKey, "token "+user))
 		s.credential.Iterations = kafka.ScramIterations
 	} else if c, ok := s.secrets.Scram(user, s.mechanism); ok {
 		s.credential, s.known = c, true

@@ -33,16 +33,12 @@ type profile struct {
 }
 
 // defaultProfile is the profile of credentials that kaasd creates.
-var defaultProfile = profile{kafka.ScramIterations, kafka.ScramSaltSize}
+var defaultProfile = profile{kafka.ScramIterations, kafkaSalt}
 
-// Kafka's ScramFormatter does not use random bytes as salt. It writes a random 130-bit
-// number in base 36, which usually has 25 or 26 digits.
 const (
-	kafkaSalt     = -1
-	kafkaSaltBits = 130
-	kafkaSaltBase = 36
-	minKafkaSalt  = 18 // digits; one in 10^12 has fewer
-	maxSalt       = 1024
+	kafkaSalt    = -1 // the form of kafka.ScramSalt
+	minKafkaSalt = 18 // digits; one in 10^12 has fewer
+	maxSalt      = 1024
 )
 
 // NewScramProfiles counts the profiles of the credentials of one mechanism.
@@ -65,7 +61,7 @@ func NewScramProfiles(all iter.Seq[kafka.ScramCredential]) *ScramProfiles {
 func saltFormat(salt []byte) int {
 	text := string(salt)
 	if len(text) >= minKafkaSalt && len(text) <= 26 && text[0] != '0' && strings.Trim(text, "0123456789abcdefghijklmnopqrstuvwxyz") == "" {
-		if n, ok := new(big.Int).SetString(text, kafkaSaltBase); ok && n.BitLen() <= kafkaSaltBits {
+		if n, ok := new(big.Int).SetString(text, kafka.ScramSaltBase); ok && n.BitLen() <= kafka.ScramSaltBits {
 			return kafkaSalt
 		}
 	}
@@ -93,15 +89,14 @@ func (l *ScramProfiles) decoy(key []byte, m kafka.ScramMechanism, name string) (
 	k := l.pick(binary.BigEndian.Uint64(seed))
 	size := k.salt
 	if k.salt == kafkaSalt {
-		size = (kafkaSaltBits + 7) / 8
+		size = kafka.ScramSaltSeedSize
 	}
 	salt, err := hkdf.Expand(sha512.New, seed, fmt.Sprintf("salt %d %d", k.iterations, k.salt), size)
 	if err != nil {
 		panic(err) // unreachable: size is below HKDF's limit of 255 hashes
 	}
 	if k.salt == kafkaSalt {
-		n := new(big.Int).SetBytes(salt)
-		salt = []byte(n.Rsh(n, uint(8*size-kafkaSaltBits)).Text(kafkaSaltBase))
+		salt = kafka.ScramSalt(salt)
 	}
 	return salt, k.iterations
 }

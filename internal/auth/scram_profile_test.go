@@ -34,9 +34,10 @@ func TestDecoysFollowProfileDistribution(t *testing.T) {
 		in   []kafka.ScramCredential
 		want map[profile]int
 	}{
-		"none":                    {nil, map[profile]int{{8192, 24}: 1000}},
+		"none":                    {nil, map[profile]int{{8192, kafkaSalt}: 1000}},
 		"created by Kafka":        {repeatCredential(3, 4096, javaSalt), map[profile]int{{4096, kafkaSalt}: 1000}},
-		"created by kaasd":        {repeatCredential(3, 8192, make([]byte, 24)), map[profile]int{{8192, 24}: 1000}},
+		"created by kaasd":        {repeatCredential(3, 8192, kafka.NewScramSalt()), map[profile]int{{8192, kafkaSalt}: 1000}},
+		"created by kaasd 0.11.0": {repeatCredential(3, 8192, make([]byte, 24)), map[profile]int{{8192, 24}: 1000}},
 		"created by another tool": {repeatCredential(3, 5000, some), map[profile]int{{5000, 16}: 1000}},
 		"without a salt":          {repeatCredential(1, 5000, nil), map[profile]int{{5000, 0}: 1000}},
 		"long salt":               {repeatCredential(1, 5000, make([]byte, 2000)), map[profile]int{{5000, maxSalt}: 1000}},

@@ -206,6 +206,32 @@ func TestScramSaltOfUnknownUsers(t *testing.T) {
 	}
 }
 
+// kafka-ts decodes a salt as UTF-8.
+func TestDerivedSaltsAreText(t *testing.T) {
+	static, err := NewScramUsers(map[string]string{"carol": "secret"}, options.SaltKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := options
+	o.Static.Scram = static
+	for _, m := range kafka.ScramMechanisms {
+		for _, first := range []string{"n=carol,r=abc", "n=nobody,r=abc", "n=token,r=abc,tokenauth=true"} {
+			e, err := NewExchange(m.String(), users{}, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			reply, _, err := e.Step([]byte("n,," + first))
+			if err != nil {
+				t.Fatal(err)
+			}
+			salt, err := base64.StdEncoding.DecodeString(strings.Split(string(reply), ",")[1][len("s="):])
+			if err != nil || saltFormat(salt) != kafkaSalt {
+				t.Errorf("%s, %s: got the salt %q and error %v, want a number in base 36", m, first, salt, err)
+			}
+		}
+	}
+}
+
 // Decoy keys are all zero, so anyone can sign with them.
 func TestScramUnknownUserCannotBeProven(t *testing.T) {
 	e := begin(t, ScramSHA256, users{})

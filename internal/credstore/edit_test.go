@@ -317,6 +317,9 @@ func TestNewScram(t *testing.T) {
 		if diff := cmp.Diff(created, got); diff != "" || !ok {
 			t.Error(diff)
 		}
+		if strings.Trim(string(got.Salt), "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
+			t.Errorf("got the salt %q, want a number in base 36", got.Salt)
+		}
 		again, err := kafka.NewScramCredential(m, password, got.Salt, got.Iterations)
 		if diff := cmp.Diff(created, again); diff != "" || err != nil {
 			t.Error(diff, err)

@@ -13,9 +13,7 @@ func NewScram(m kafka.ScramMechanism, password string) (kafka.ScramCredential, e
 	if password == "" {
 		return kafka.ScramCredential{}, errors.New("the password is empty")
 	}
-	salt := make([]byte, kafka.ScramSaltSize)
-	rand.Read(salt)
-	return kafka.NewScramCredential(m, password, salt, kafka.ScramIterations)
+	return kafka.NewScramCredential(m, password, kafka.NewScramSalt(), kafka.ScramIterations)
 }
 
 // passwordLetters omits characters that are easily confused.

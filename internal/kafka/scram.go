@@ -3,10 +3,12 @@ package kafka
 import (
 	"crypto/hmac"
 	"crypto/pbkdf2"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/sha512"
 	"fmt"
 	"hash"
+	"math/big"
 )
 
 // ScramMechanism is a SCRAM variant, numbered as in the protocol (KIP-554).
@@ -28,11 +30,30 @@ const (
 	MaxScramIterations = 16384
 )
 
-// The parameters of credentials that kaasd generates.
+// ScramIterations is the iteration count of credentials that kaasd generates.
+const ScramIterations = 8192
+
+// A salt of kaasd has the form that Kafka's ScramFormatter gives it: a random 130-bit number in
+// base 36, which usually has 25 or 26 digits. kafka-ts cannot log in unless a salt is text.
 const (
-	ScramIterations = 8192
-	ScramSaltSize   = 24 // bytes
+	ScramSaltBits     = 130
+	ScramSaltBase     = 36
+	ScramSaltSeedSize = (ScramSaltBits + 7) / 8 // bytes
 )
+
+// NewScramSalt returns a random salt.
+func NewScramSalt() []byte {
+	seed := make([]byte, ScramSaltSeedSize)
+	rand.Read(seed)
+	return ScramSalt(seed)
+}
+
+// ScramSalt derives a salt from the first ScramSaltSeedSize bytes of a uniformly random seed.
+func ScramSalt(seed []byte) []byte {
+	n := new(big.Int).SetBytes(seed[:ScramSaltSeedSize])
+	n.Rsh(n, 8*ScramSaltSeedSize-ScramSaltBits)
+	return n.Append(nil, ScramSaltBase)
+}
 
 // String returns the mechanism's SASL name.
 func (m ScramMechanism) String() string {

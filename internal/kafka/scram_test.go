@@ -3,6 +3,7 @@ package kafka
 import (
 	"encoding/base64"
 	"fmt"
+	"math/big"
 	"strings"
 	"testing"
 )
@@ -23,6 +24,26 @@ func TestScramCredentialOfRFC7677(t *testing.T) {
 	}
 	if got, want := base64.StdEncoding.EncodeToString(c.ServerKey), "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="; got != want {
 		t.Errorf("server key %s, want %s", got, want)
+	}
+}
+
+func TestSaltIsTextWith130RandomBits(t *testing.T) {
+	const samples = 1000
+	var ones [130]int
+	for range samples {
+		salt := string(NewScramSalt())
+		n, ok := new(big.Int).SetString(salt, 36)
+		if !ok || n.BitLen() > len(ones) || n.Text(36) != salt {
+			t.Fatalf("got the salt %q, want a number of up to %d bits in base 36", salt, len(ones))
+		}
+		for i := range ones {
+			ones[i] += int(n.Bit(i))
+		}
+	}
+	for i, n := range ones {
+		if n < 350 || n > 650 { // nine standard deviations
+			t.Errorf("bit %d is set in %d of %d salts, want about half", i, n, samples)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package integration
 import (
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -10,6 +11,9 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
+
+// kafkaSalt matches the salts that Kafka and kaasd generate.
+var kafkaSalt = regexp.MustCompile(`^[0-9a-z]{18,26}$`)
 
 // scramChallenge starts a SCRAM exchange and returns the server's salt and iteration
 // count.
@@ -37,6 +41,9 @@ func TestScramChallengeHidesUnknownUsers(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t), dataDir)
 	parameters := func(name string, m kafka.ScramMechanism) string {
 		salt, iterations := dial(t, b.SASL).scramChallenge(name, m)
+		if kafkaSalt.Match(salt) {
+			return "base-36 " + iterations
+		}
 		return fmt.Sprintf("%d %s", len(salt), iterations)
 	}
 	expect := func(when string, sha256, sha512 string) {
@@ -48,7 +55,7 @@ func TestScramChallengeHidesUnknownUsers(t *testing.T) {
 			t.Errorf("%s: SCRAM-SHA-512 salt length and iterations = %s, want %s", when, got, sha512)
 		}
 	}
-	const defaults = "24 8192"
+	const defaults = "base-36 8192"
 	expect("without users", defaults, defaults)
 	reloadCredentials(t, b, path, strings.Replace(credentials(t, carol), `"iterations":8192`, `"iterations":7000`, 1))
 	inFile := parameters("carol", carol.mechanism)

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"crypto/pbkdf2"
-	"crypto/rand"
 	"fmt"
 	"slices"
 
@@ -50,8 +49,7 @@ func (c *Cluster) ScramUsers(ctx context.Context, names ...string) (map[string][
 // If the user can also log in with a credential that the Kafka API cannot change, kaasd
 // says so in warning.
 func (c *Cluster) SetScram(ctx context.Context, user string, m kafka.ScramMechanism, password string) (warning string, err error) {
-	salt := make([]byte, kafka.ScramSaltSize)
-	rand.Read(salt)
+	salt := kafka.NewScramSalt()
 	salted, err := pbkdf2.Key(m.Hash, password, salt, kafka.ScramIterations, m.KeySize())
 	if err != nil {
 		return "", fmt.Errorf("derive %s keys: %w", m, err)
