@@ -28,7 +28,6 @@ func differenceReason(id string) string {
 //
 // The comments of the handlers name further differences, and these remain (Kafka's behavior in parentheses):
 //
-//   - An uncompressed batch with offset deltas other than 0, 1, 2, ... is INVALID_RECORD (accepted).
 //   - A batch with kafka.KeepOffsetsTag may have no producer ID, needs AlterConfigs on the topic, and gets
 //     OFFSET_OUT_OF_RANGE unless the log ends at its base offset (the tag is ignored).
 //   - The last fetched epoch, which only followers send, is ignored (checked for divergence).
