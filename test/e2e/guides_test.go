@@ -42,6 +42,29 @@ const (
 		`kafka-producer-perf-test.sh() { "${configCommand[@]/%ConfigCommand/ProducerPerformance}" "$@"; }` + "\n"
 )
 
+// existingBroker runs a broker without an authorizer. Its present client must work after each
+// later command. At the end, the team must work too, and that client must not reach its topic.
+const existingBroker = `kaasd user add admin --generate --file credentials.json --client-format java --client-address SASL_PLAINTEXT://localhost:9093
+echo '{version: 2, tenants: [{name: shop, namespace: true}]}' >tenants.yaml
+cat >kaasd.yaml <<EOF
+data.dir: data
+listeners: PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9093
+credentials.file: credentials.json
+EOF
+eval "plain_$(declare -f kaasd)"
+kaasd() {
+  plain_kaasd "$@"
+  echo present client | kcat -b localhost:9092 -P -t orders -p 0 -X enable.idempotence=true -X message.timeout.ms=60000
+  "$BINARY" topic consume orders --group billing --bootstrap-server localhost:9092 | grep -c 'present client' | sed 's/^/records: /'
+  if [ "$1" = user ]; then
+    "$BINARY" topic create orders --command-config shop.properties
+    "$BINARY" topic list --command-config admin.properties
+    "$BINARY" topic consume shop.orders --bootstrap-server localhost:9092 || echo kept out
+  fi
+}
+kaasd start kaasd.yaml
+`
+
 // steadyRate matches the report of Kafka's load generator under 1 MiB/s. Only the soak has an idle
 // machine, on which it reaches the limit. The mean includes the burst.
 func steadyRate() string {
@@ -89,18 +112,22 @@ func TestGuides(t *testing.T) {
 			`Completed updating config for user ANONYMOUS`, steadyRate(),
 		}},
 		{"security", "", []string{
+			`wrote shared/admin\.properties`, `created topic orders`,
 			`SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
 			`notAfter=`, `transactional-id +search\. +prefixed +all`,
 		}},
 		{"tenants#Give a team its share", restartAfterEdits, []string{
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
-			`removed shop from`, `delete +topic +shop.orders`, `deleted tenant shop`, `shop.reader +restricted`,
+			`removed shop from`, `delete +topic +shop.invoices`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
 		{"authentication#Changing a password", shared + shop + "kaasd user add shop.billing --generate --profile shop\n", []string{
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
 		}},
 		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
 			`(?m)^click$`, `ads\.events`, `web\.events`, `imported by tenant ads`,
+		}},
+		{"tenants#Add tenants to an existing broker", existingBroker, []string{
+			`(?s)(records: 1\n.*){6}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
 		}},
 		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{
