@@ -5,7 +5,7 @@
 # A label cannot read internal/version/VERSION, so a test keeps this default equal to it.
 ARG VERSION=0.11.0
 
-FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 # This precedes the arguments, so that all platforms and versions share it.

@@ -3,7 +3,6 @@ VERSION  ?= $(shell cat internal/version/VERSION)
 REVISION ?= $(shell git rev-parse --short HEAD 2>/dev/null)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # With one set of flags, all targets but "race" share compiled packages. "make lint" runs vet.
 # The linker drops debug information, which costs a fifth of the compiler's time.
@@ -39,7 +38,7 @@ smoke:  build
 race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
-vulncheck: ; $(GO) run $(VULN) ./...
+vulncheck: ; scripts/vulncheck.sh $(ARCHIVES)
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
 bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run Workloads -cpu 1 -timeout 0 -v $(ARGS)

@@ -58,7 +58,7 @@ run_part() {
   other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
   old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls kafka-configs smoke' scripts/e2e.sh ;;
-  dist) make dist ;;
+  dist) make dist && make vulncheck ARCHIVES="dist/kaasd_$(make -s version)_*.tar.gz" ;;
   rates) RATE_SECONDS=$rate_seconds LEVEL_SECONDS=$rate_seconds scripts/rates.sh ;;
   matrix | floods | logincost) "scripts/$1.sh" ;;
   fetch-cost) make bench-compare ARGS='-workloads librdkafka-group -brokers kaasd,kafka -length 5s -max-cpu 1.25' ;;

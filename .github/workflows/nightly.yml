@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-go@v6
         id: go
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false # its key is the same for all jobs, which compile with different flags
       - uses: actions/setup-python@v6

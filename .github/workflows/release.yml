@@ -15,13 +15,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - name: Check that the tag names the version of the source
         run: test "$GITHUB_REF_NAME" = "v$(make -s version)"
       - name: Check that the full run has passed on this code
         run: .ci/check-passed --release
       - run: make dist
+      - run: make vulncheck ARCHIVES="dist/*.tar.gz"
       - uses: actions/upload-artifact@v4
         with:
           name: kaasd-${{ github.ref_name }}
@@ -46,7 +47,7 @@ jobs:
           path: dist
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false
       # The runner has docker, helm and gh.

@@ -13,6 +13,26 @@ func TestVersionIsSemantic(t *testing.T) {
 	}
 }
 
+// The release workflow looks for vulnerabilities only in what its own Go builds.
+func TestImagesUseTheGoOfTheRelease(t *testing.T) {
+	goVersion := regexp.MustCompile(`(?:golang:|go-version: )(1\.\d+)`)
+	for _, file := range []string{"Dockerfile", ".github/workflows/release.yml", ".github/workflows/weekly.yml"} {
+		text, err := os.ReadFile("../../" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		matches := goVersion.FindAllSubmatch(text, -1)
+		if len(matches) == 0 {
+			t.Errorf("%s names no version of Go", file)
+		}
+		for _, match := range matches {
+			if got, want := string(match[1]), "1.27"; got != want {
+				t.Errorf("%s: got Go %s, want %s", file, got, want)
+			}
+		}
+	}
+}
+
 func TestFilesRepeatTheVersion(t *testing.T) {
 	tests := []struct{ file, pattern string }{
 		{"deploy/helm/kaasd/Chart.yaml", `^version: (.*)`},

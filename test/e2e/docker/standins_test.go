@@ -71,7 +71,7 @@ func loadBaseImages(t *testing.T, architectures ...string) {
 	golang.changes = []string{"ENV GOTOOLCHAIN=local GOCACHE=" + run(t, "go", "env", "GOCACHE") + " GOPROXY=" + serveModules(t)}
 	// The compiled packages are of use only with the flags that made them.
 	golang.changes = append(golang.changes, `ENV GOFLAGS="`+run(t, "go", "env", "GOFLAGS")+`"`)
-	golang.load(t, "golang:1.26")
+	golang.load(t, "golang:1.27")
 
 	root := t.TempDir()
 	write(t, root+"/etc/passwd", "nonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n")

@@ -92,7 +92,7 @@ network_config_dir = "%[2]s/networks"
 
 	const debian = "docker.io/library/debian:12-slim"
 	run(t, "podman", "import", "-q", "--change", "ENV=PATH=/usr/local/go/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base, debian)
-	run(t, "podman", "tag", debian, "docker.io/library/golang:1.26")
+	run(t, "podman", "tag", debian, "docker.io/library/golang:1.27")
 	// With other flags than this machine's, the build would find nothing in the cache.
 	write(t, dir+"/go.env", "GOFLAGS="+run(t, "go", "env", "GOFLAGS")+"\n")
 	build = append(build, "-v", dir+"/go.env:/root/.config/go/env:ro")

@@ -41,6 +41,7 @@ func TestPackages(t *testing.T) {
 		expect(t, run(t, dir, "bash", "-c", ". completions/kaasd.bash && complete -p kaasd"), "__start_kaasd")
 		enforceQuota(t, harness.Command(dir+"/kaasd", "start"))
 	})
+	t.Run("vulncheck", func(t *testing.T) { checkVulncheck(t, base+".tar.gz") })
 	t.Run("deb", func(t *testing.T) {
 		root := t.TempDir()
 		expect(t, run(t, root, "dpkg-deb", "--info", base+".deb", "control", "conffiles", "postinst"), "Version: 1.2.3+4.gabcdef0", "/etc/kaasd/kaasd.yaml", "useradd")
