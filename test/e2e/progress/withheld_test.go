@@ -68,11 +68,14 @@ func fillForReaders(t *testing.T, b *harness.Broker) {
 	}
 }
 
-// checkReaders runs all readers at once. Each must get every record once, and in order.
-func checkReaders(t *testing.T, b *harness.Broker) {
+// checkReaders runs all readers at once, but for the exceptions. Each must get every record once, and in order.
+func checkReaders(t *testing.T, b *harness.Broker, except ...string) {
 	target := harness.RunSingleNode(t)
 	running := map[string]*harness.Process{}
 	for topic, line := range readers(t) {
+		if slices.Contains(except, topic) {
+			continue
+		}
 		cmd := harness.Command("bash", "-o", "pipefail", "-c", line)
 		cmd.Env = append(cmd.Environ(), "root="+harness.Root(), "cache="+harness.Cache(), "kaasd="+b.Binary,
 			"java=-Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1",
@@ -105,6 +108,16 @@ func TestEveryClientReadsAllUnderATopicRule(t *testing.T) {
 	b := harness.RunSingleNode(t, "--quota-policy-file="+policy, "--group-initial-rebalance-delay-ms=0")
 	fillForReaders(t, b)
 	checkReaders(t, b)
+}
+
+// The requests of sarama look like those of KafkaEx, so it gets its partition even in debt.
+func TestEveryClientReadsAllUnderAPoolLimit(t *testing.T) {
+	soak.Only(t)
+	policy := filepath.Join(t.TempDir(), "policy.yaml")
+	harness.Must(t, os.WriteFile(policy, []byte(`{version: 1, pools: [{name: all, users: ["*"], fetch: 100KiB}]}`), 0o600))
+	b := harness.RunSingleNode(t, "--quota-policy-file="+policy, "--group-initial-rebalance-delay-ms=0")
+	fillForReaders(t, b)
+	checkReaders(t, b, "kafka-go-client", "kafka-go-conn") // they return an error, as under Kafka's quotas
 }
 
 // runColdBroker returns a broker of a cluster that has the readers' topics, and none of their records cached.
