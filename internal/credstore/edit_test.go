@@ -198,10 +198,10 @@ func TestEditOfDuplicateEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := d.Set("a", Change{TLSCN: "x"}); err != nil || d.users[0].get("tlsCN") != nil || d.users[2].get("tlsCN") == nil {
-		t.Errorf("set %v: %s", err, d.users)
+		t.Errorf("set %v: got the tlsCN %s in the first entry, want it only in the last", err, d.users[0].get("tlsCN"))
 	}
 	if err := d.Remove("a"); err != nil || len(d.users) != 1 {
-		t.Errorf("remove %v: %s", err, d.users)
+		t.Errorf("remove %v: got %d users, want 1", err, len(d.users))
 	}
 }
 
