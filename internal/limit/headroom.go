@@ -12,8 +12,7 @@ type Headroom struct {
 // Garbage does not count, because the collector removes it sooner near that limit.
 func HeadroomBelow(ceiling int64) Headroom {
 	live, overhead, collections := readHeap()
-	forGarbage := live / 8 // with less, the collector would run all the time
-	return Headroom{MaxSoftLimit(ceiling) - overhead - live - forGarbage, collections}
+	return Headroom{MaxSoftLimit(ceiling) - overhead - live, collections}
 }
 
 // readHeap returns the live heap, and what the runtime holds beside the heap: mostly stacks, and its own tables.

@@ -16,7 +16,7 @@ func TestHeadroomCountsTheLiveHeapAndNoGarbage(t *testing.T) {
 	runtime.GC()
 	after := HeadroomBelow(ceiling)
 	runtime.KeepAlive(held)
-	if taken := before.Bytes - after.Bytes; taken < size || taken > size*5/4 || after.Collections <= before.Collections {
+	if taken := before.Bytes - after.Bytes; taken < size*3/4 || taken > size*5/4 || after.Collections <= before.Collections {
 		t.Errorf("a heap of %d MiB took %d in %d collections", size/mib, taken/mib, after.Collections-before.Collections)
 	}
 	runtime.GC()

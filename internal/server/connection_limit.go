@@ -16,12 +16,13 @@ import (
 //
 // The limit changes after a garbage collection, which is when the live heap is known. It closes no connection.
 
-// connectionCost is the estimated memory of a connection in bytes.
-type connectionCost struct{ fresh, full int64 }
+// connectionCost is the estimated memory of a connection in bytes: when it is new, once it has asked for metadata,
+// and once it has moved records. With TLS, the first also covers the handshake.
+type connectionCost struct{ fresh, greeted, full int64 }
 
 var (
-	plaintextCost = connectionCost{8 << 10, 20 << 10}
-	tlsCost       = connectionCost{32 << 10, 64 << 10}
+	plaintextCost = connectionCost{8 << 10, 16 << 10, 20 << 10}
+	tlsCost       = connectionCost{32 << 10, 24 << 10, 64 << 10}
 )
 
 const (
@@ -50,7 +51,7 @@ func (o Options) connectionsAt(bytes int64) int {
 
 // connectionLimit is the current limit on open connections.
 type connectionLimit struct {
-	worked atomic.Int64 // open connections
+	growth atomic.Int64 // the sum of conn.growth
 
 	// Guarded by Server.mu.
 	current     int
@@ -59,14 +60,21 @@ type connectionLimit struct {
 
 // noteRequest is called before a request is served.
 func (c *conn) noteRequest(key kafka.APIKey) {
-	if c.worked {
+	if c.growth == 0 {
 		return
 	}
 	movesRecords := key == kafka.KeyProduce || key == kafka.KeyFetch || key == kafka.KeyShareFetch
 	if movesRecords || time.Since(c.accepted) >= settleTime {
-		c.worked = true
-		c.server.connLimit.worked.Add(1)
+		c.expectGrowth(0)
+		return
 	}
+	cost := c.server.options.connectionCost()
+	c.expectGrowth(cost.full - cost.greeted)
+}
+
+func (c *conn) expectGrowth(bytes int64) {
+	c.server.connLimit.growth.Add(bytes - c.growth)
+	c.growth = bytes
 }
 
 // updateConnectionLimit does nothing unless there was a collection. The caller holds mu.
@@ -79,9 +87,10 @@ func (s *Server) updateConnectionLimit() {
 			return
 		}
 		l.collections = headroom.Collections
-		worked := l.worked.Load()
-		forOthers := headroom.Bytes + (int64(len(s.conns))-worked)*cost.fresh
-		next = min(max(int(worked+forOthers/cost.full), always), s.maxConns)
+		fit := len(s.conns) + int((headroom.Bytes-l.growth.Load())/cost.full)
+		// If the heap grows beside a tenant's crowd, the others must still get in. This takes from the last fifth.
+		forSmallTenants := min(l.current, len(s.conns)+always/20)
+		next = min(max(fit, always, forSmallTenants), s.maxConns)
 	}
 	if next != l.current && s.options.OnConnectionLimit != nil {
 		s.options.OnConnectionLimit(next)

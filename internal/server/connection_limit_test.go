@@ -109,11 +109,34 @@ func TestConnectionsAreAdmittedWhileTheyFit(t *testing.T) {
 	}
 }
 
+func TestFallingLimitLeavesAFewConnectionsOnce(t *testing.T) {
+	withCrowdedServer(t, DefaultOptions().MaxConnections, func(t *testing.T, s *crowdedServer) {
+		s.collect(200)
+		s.connect(180, produceFrame(""))
+		for _, want := range []int{5, 0} {
+			s.collect(-30)
+			if got := len(s.connect(20, produceFrame(""))); got != want {
+				t.Errorf("got %d more connections, want %d", got, want)
+			}
+		}
+	})
+}
+
 func TestConnectionCountsAtItsFullSizeUntilItHasWorked(t *testing.T) {
 	withCrowdedServer(t, DefaultOptions().MaxConnections, func(t *testing.T, s *crowdedServer) {
 		s.collect(150)
-		all := s.connect(150, metadataFrame)
+		var all []*client
+		for range 150 {
+			all = append(all, s.pipe())
+		}
+		synctest.Wait()
 		s.collect(90) // the new connections have taken the rest
+		s.wantLimit(150, "before any request")
+		for _, c := range all {
+			c.send(metadataFrame)
+			c.receive()
+		}
+		s.collect(30)
 		s.wantLimit(150, "before any has worked")
 
 		for _, c := range all[:50] {
@@ -121,16 +144,16 @@ func TestConnectionCountsAtItsFullSizeUntilItHasWorked(t *testing.T) {
 			c.receive()
 		}
 		s.wantLimit(150, "before their memory is known")
-		s.collect(90)
-		s.wantLimit(180, "after 50 have worked without growing")
+		s.collect(30)
+		s.wantLimit(160, "after 50 have worked without growing")
 
 		time.Sleep(settleTime)
 		for _, c := range all[50:] {
 			c.send(metadataFrame)
 			c.receive()
 		}
-		s.collect(90)
-		s.wantLimit(240, "after the others have shown that they only ask for metadata")
+		s.collect(30)
+		s.wantLimit(180, "after the others have shown that they only ask for metadata")
 
 		for _, c := range all[:100] {
 			c.Close()

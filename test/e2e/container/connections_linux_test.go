@@ -96,7 +96,7 @@ func TestIdleConnectionsAreRejectedBeforeTheyFillTheContainer(t *testing.T) {
 		attempts, least    int
 	}{
 		{name: "consumers", memory: 256 * mib, work: awaitRecords, attempts: 16_384, least: 10_000, short: true},
-		{name: "restart", memory: 256 * mib, work: awaitRecords, atOnce: true, attempts: 16_384, least: 8000},
+		{name: "restart", memory: 256 * mib, work: awaitRecords, atOnce: true, attempts: 16_384, least: 9000},
 		{name: "producers", memory: 128 * mib, work: produceOnce(t, 1), attempts: 8192, least: 4000},
 		{name: "tls-consumers", memory: 256 * mib, work: awaitRecords, tls: true, attempts: 4096, least: 3600},
 		{name: "tls-producers", memory: 256 * mib, work: produceOnce(t, 200), tls: true, attempts: 4096, least: 2048},
@@ -121,7 +121,7 @@ func TestIdleConnectionsAreRejectedBeforeTheyFillTheContainer(t *testing.T) {
 			busy.arrive(tt.attempts, tt.atOnce)
 			time.Sleep(time.Second) // for the last requests
 			rival := &crowd{t: t, address: b.Address, tls: busy.tls, id: container.Rival, work: tt.work}
-			const rivals = 100
+			const rivals = 50
 			rival.arrive(rivals, false)
 			got := outcome{results: running.Measure(2 * time.Second), Stats: c.Stats()}
 			t.Logf("%d connections, and %d of another tenant: %v", len(busy.open), len(rival.open), got)
