@@ -16,14 +16,18 @@ type account struct {
 	waiting      []*Reservation // sorted by seq
 	share        *share         // its tenant's, or alone
 	alone        share
+	passed       int // grants in a row that have overtaken
 }
 
 // share aggregates the accounts of one tenant, or is that of an owner without a tenant.
 type share struct {
-	held      int64
-	small     int64 // of held, in reservations that are not large
-	accounts  int
-	overtakes int // see overtake.go
+	held     int64
+	small    int64 // of held, in reservations that are not large
+	accounts int
+
+	// For overtake.go.
+	timedOut  bool
+	overtakes int // that new reservations may still take
 }
 
 func (p *Pool) openAccount(o Owner) *account {
@@ -44,11 +48,12 @@ func (p *Pool) openAccount(o Owner) *account {
 func (p *Pool) closeAccount(o Owner, a *account) {
 	delete(p.accounts, o)
 	p.free = append(p.free, a)
-	a.alone.overtakes = 0
 	a.share.accounts--
+	a.alone = share{}
+	a.passed = 0
 	if o.Tenant != "" && a.share.accounts == 0 {
 		delete(p.tenants, o.Tenant)
-		a.share.overtakes = 0
+		*a.share = share{}
 		p.freeShares = append(p.freeShares, a.share)
 	}
 }

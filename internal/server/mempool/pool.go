@@ -28,6 +28,8 @@ type Reservation struct {
 	Large bool // the final size exceeds LargeBytes
 	Fast  bool // its bytes are expected to arrive at once
 
+	AmidTimeouts bool // set by the first Reserve if its tenant's current queue has had one
+
 	account *account // nil before the first Reserve
 	held    int64
 	small   int64     // held, unless the reservation was large at its last change
@@ -188,7 +190,9 @@ func (p *Pool) register(r *Reservation) {
 		r.account = p.openAccount(r.Owner)
 	}
 	r.account.reservations++
-	if share := r.account.share; share.overtakes > 0 {
+	share := r.account.share
+	r.AmidTimeouts = share.timedOut
+	if share.overtakes > 0 {
 		share.overtakes--
 		r.seq = -r.seq
 	}
@@ -231,7 +235,7 @@ func (p *Pool) add(r *Reservation, n int64) {
 // grant assigns the overflow slot if it is free, and wakes the waiters that fit.
 func (p *Pool) grant() {
 	if p.overflow == nil && p.waiting > 0 {
-		p.overflow = p.nextWaiter(func(*Reservation) bool { return true })
+		p.overflow = p.nextWaiter(func(*Reservation) bool { return true }).account.oldest()
 		p.used -= p.overflow.held
 	}
 	for p.waiting > 0 {
@@ -239,7 +243,7 @@ func (p *Pool) grant() {
 		if r == nil {
 			return
 		}
-		p.wake(r)
+		p.wake(p.inTurn(r))
 	}
 }
 
@@ -248,18 +252,6 @@ func (p *Pool) wake(r *Reservation) {
 	p.add(r, r.need)
 	r.need = 0
 	close(r.ready)
-}
-
-// Arrived grants a waiting reservation whose bytes are all in the kernel, if it fits into the part for fast ones.
-// It needs that only for a moment, while each slow request before it would take seconds.
-// Any goroutine may call it, but not after the reservation's Release.
-func (p *Pool) Arrived(r *Reservation) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	_, queued := r.queueIndex()
-	if queued && p.used+r.need <= p.limit-p.headroom/2 && r.held+r.need <= p.perRequest {
-		p.wake(r)
-	}
 }
 
 // nextWaiter returns the oldest eligible waiter of the owner that holds the

@@ -54,8 +54,8 @@ var table = []tableRow{
 	{"150ms", "java", "tenant", 256, secure, quiet},
 }
 
-// "make e2e" runs these rows, with shortSeed.
-var shortRows = []string{"shared_kafka-go", "1Mbit_kafka-go", "150ms_kafka-go"}
+// "make e2e" runs these rows, with shortSeed. They lose nothing, so they need no other broker.
+var shortRows = []string{"shared_sarama", "250kbit_sarama", "150ms_kafka-go"}
 
 const shortSeed = 1
 
