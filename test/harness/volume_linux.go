@@ -10,6 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// The ioctl that "xfs_io -x -c shutdown" calls. ext4 has the same one.
+const (
+	shutdownRequest = 0x8004587d // XFS_IOC_GOINGDOWN, EXT4_IOC_SHUTDOWN
+	noLogFlush      = 2          // write neither data nor the journal
+)
+
 // Volume is a file system in an image file of the test.
 type Volume struct {
 	Image string
@@ -75,6 +81,44 @@ func (v *Volume) Unmount() error {
 	}
 	v.mounted = false
 	return nil
+}
+
+// CheckHolds fails unless f is on a loop device whose backing file is the volume's image.
+func (v *Volume) CheckHolds(f *os.File) error {
+	device, err := BlockDevice(f)
+	if err != nil {
+		return err
+	}
+	backing, err := os.ReadFile(device + "/loop/backing_file")
+	if err != nil {
+		return fmt.Errorf("%s is not on a loop device: %w", f.Name(), err)
+	}
+	got, err := os.Stat(strings.TrimSuffix(string(backing), "\n"))
+	if err != nil {
+		return err
+	}
+	want, err := os.Stat(v.Image)
+	if err != nil {
+		return err
+	}
+	if !os.SameFile(got, want) {
+		return fmt.Errorf("%s is on %q, not on the test's image %s", f.Name(), backing, v.Image)
+	}
+	return nil
+}
+
+// ShutDown makes the file system fail all calls until it is mounted again, and discards what it has not written.
+func (v *Volume) ShutDown() error {
+	root, err := os.Open(v.Dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	// Without the mount, the ioctl would stop the file system of the machine.
+	if err := v.CheckHolds(root); err != nil {
+		return err
+	}
+	return unix.IoctlSetPointerInt(int(root.Fd()), shutdownRequest, noLogFlush)
 }
 
 // BlockDevice returns the directory under /sys of the device that holds f.

@@ -91,7 +91,7 @@ func TestJournalReportsAFailedFileSystem(t *testing.T) {
 		j.open()
 		j.append(100)
 		harness.Must(t, errors.Join(j.journal.Write(j.files)...))
-		harness.Must(t, j.volume.shutDown())
+		harness.Must(t, j.volume.ShutDown())
 		if j.journal.Commit(j.files) == nil {
 			t.Errorf("%s: the commit succeeded after a shutdown", kind)
 		}

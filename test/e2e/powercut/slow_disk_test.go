@@ -78,7 +78,7 @@ func (n *node) cutBesideBackfill(disk *slowdisk.Disk, teams slowdisk.Teams) {
 	responses := load.Stop(t)
 	stopJava()
 	n.Kill()
-	harness.Must(t, n.volume.shutDown())
+	harness.Must(t, n.volume.ShutDown())
 	n.volume.detach(t)
 	disk.Fast()
 	harness.Must(t, n.volume.Mount())

@@ -9,16 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"kaasd/test/harness"
 	"kaasd/test/soak"
-)
-
-// The ioctl that "xfs_io -x -c shutdown" calls. ext4 has the same one.
-const (
-	shutdownRequest = 0x8004587d // XFS_IOC_GOINGDOWN, EXT4_IOC_SHUTDOWN
-	noLogFlush      = 2          // write neither data nor the journal
 )
 
 // volume is a harness.Volume whose power can be cut.
@@ -30,47 +22,10 @@ func mountVolume(t *testing.T, kind string) *volume {
 	return &volume{harness.MountVolume(t, kind)}
 }
 
-// checkHolds fails unless f is on a loop device whose backing file is the volume's image.
-func (v *volume) checkHolds(f *os.File) error {
-	device, err := harness.BlockDevice(f)
-	if err != nil {
-		return err
-	}
-	backing, err := os.ReadFile(device + "/loop/backing_file")
-	if err != nil {
-		return fmt.Errorf("%s is not on a loop device: %w", f.Name(), err)
-	}
-	got, err := os.Stat(strings.TrimSuffix(string(backing), "\n"))
-	if err != nil {
-		return err
-	}
-	want, err := os.Stat(v.Image)
-	if err != nil {
-		return err
-	}
-	if !os.SameFile(got, want) {
-		return fmt.Errorf("%s is on %q, not on the test's image %s", f.Name(), backing, v.Image)
-	}
-	return nil
-}
-
-func (v *volume) shutDown() error {
-	root, err := os.Open(v.Dir)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	// Without the mount, the ioctl would stop the file system of the machine.
-	if err := v.checkHolds(root); err != nil {
-		return err
-	}
-	return unix.IoctlSetPointerInt(int(root.Fd()), shutdownRequest, noLogFlush)
-}
-
 // cutPower discards what has not been written to the image. No file may be open.
 func (v *volume) cutPower(t *testing.T) {
 	t.Helper()
-	harness.Must(t, v.shutDown())
+	harness.Must(t, v.ShutDown())
 	v.remount(t)
 }
 
@@ -100,7 +55,7 @@ func TestVolumeRecognizesOnlyItsOwnImage(t *testing.T) {
 	for dir, want := range map[string]bool{v.Dir: true, other.Dir: false, filepath.Dir(v.Dir): false} {
 		f, err := os.Open(dir)
 		harness.Must(t, err)
-		if err := v.checkHolds(f); (err == nil) != want {
+		if err := v.CheckHolds(f); (err == nil) != want {
 			t.Errorf("%s: got %v, want accepted=%t", dir, err, want)
 		}
 		harness.Must(t, f.Close())
