@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
@@ -25,10 +26,20 @@ func Collector(s Source) prometheus.Collector {
 	if len(s.Descs()) > maxFamilies {
 		panic("too many metrics in one source")
 	}
-	return &collector{s}
+	return &collector{Source: s}
 }
 
-type collector struct{ Source }
+type collector struct {
+	Source
+	sets atomic.Int64 // label sets in the last scrape; a map that grows to that size would hash each one several times
+}
+
+func (c *collector) newTable() *Table { return newTable(int(c.sets.Load())) }
+
+func (c *collector) fill(t *Table) {
+	c.Gather(t)
+	c.sets.Store(int64(len(t.sets)))
+}
 
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range c.Descs() {
@@ -37,8 +48,8 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c *collector) Collect(out chan<- prometheus.Metric) {
-	t := newTable()
-	c.Gather(t)
+	t := c.newTable()
+	c.fill(t)
 	for d, f := range t.families {
 		desc := d.prometheus()
 		for _, m := range f.Metric {
@@ -120,7 +131,7 @@ func (r *Registry) Gather() ([]*dto.MetricFamily, error) {
 	sources := r.sources
 	r.mu.Unlock()
 	for _, s := range sources {
-		t := newTable()
+		t := s.newTable()
 		err = errors.Join(err, gather(s, t))
 		for _, f := range t.families {
 			families = append(families, &f.MetricFamily)
@@ -136,6 +147,6 @@ func gather(s *collector, t *Table) (err error) {
 			err = fmt.Errorf("gather %T: panic: %v", s.Source, cause)
 		}
 	}()
-	s.Gather(t)
+	s.fill(t)
 	return nil
 }

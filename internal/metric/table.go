@@ -3,37 +3,40 @@ package metric
 import (
 	"slices"
 	"strings"
+	"unique"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 )
 
 // maxLabels is the most labels that a Desc can have.
-const maxLabels = 3
+const maxLabels = 5
 
 // Desc describes a metric of a Source.
 type Desc struct {
 	name, help string
-	labels     [maxLabels]string // empty after the last one
+	labels     []string
+	labelsID   unique.Handle[string] // equal if labels is, and cheaper to hash and compare for each sample
+	byName     []int                 // the indexes of labels, in the order of their names
 }
 
-// NewDesc returns a Desc with at most three labels.
+// NewDesc returns a Desc with at most five labels.
 func NewDesc(name, help string, labels ...string) *Desc {
-	d := &Desc{name: name, help: help}
-	copy(d.labels[:len(labels)], labels)
+	if len(labels) > maxLabels {
+		panic("too many labels for " + name)
+	}
+	d := &Desc{name: name, help: help, labels: slices.Clone(labels), labelsID: unique.Make(strings.Join(labels, ","))}
+	for _, label := range slices.Sorted(slices.Values(labels)) {
+		d.byName = append(d.byName, slices.Index(labels, label))
+	}
 	return d
 }
 
 // Labels returns the number of labels.
-func (d *Desc) Labels() int {
-	if n := slices.Index(d.labels[:], ""); n >= 0 {
-		return n
-	}
-	return maxLabels
-}
+func (d *Desc) Labels() int { return len(d.labels) }
 
 func (d *Desc) prometheus() *prometheus.Desc {
-	return prometheus.NewDesc(d.name, d.help, d.labels[:d.Labels()], nil)
+	return prometheus.NewDesc(d.name, d.help, d.labels, nil)
 }
 
 // Table receives the samples of one Source in one scrape, and keeps their order. Of several
@@ -44,8 +47,9 @@ type Table struct {
 	last     *labelSet // consecutive samples often have the same labels
 	pairs    map[[2]string]*dto.LabelPair
 
-	gauges   slab[gauge]
-	counters slab[counter]
+	gauges    slab[gauge]
+	counters  slab[counter]
+	labelSets slab[labelSet]
 }
 
 type family struct {
@@ -53,7 +57,10 @@ type family struct {
 	index uint
 }
 
-type labelKey struct{ names, values [maxLabels]string }
+type labelKey struct {
+	names  unique.Handle[string]
+	values [maxLabels]string
+}
 
 // labelSet is shared by the samples that have the same labels.
 type labelSet struct {
@@ -89,8 +96,9 @@ func (s *slab[T]) next() *T {
 	return value
 }
 
-func newTable() *Table {
-	return &Table{families: map[*Desc]*family{}, sets: map[labelKey]*labelSet{}, pairs: map[[2]string]*dto.LabelPair{}}
+// newTable returns a table with room for a number of label sets.
+func newTable(sets int) *Table {
+	return &Table{families: map[*Desc]*family{}, sets: make(map[labelKey]*labelSet, sets), pairs: map[[2]string]*dto.LabelPair{}}
 }
 
 // Gauge adds a sample of a gauge.
@@ -137,7 +145,7 @@ func (t *Table) add(d *Desc, kind dto.MetricType, m *dto.Metric, labels []string
 }
 
 func (t *Table) labelSet(d *Desc, values []string) *labelSet {
-	key := labelKey{names: d.labels}
+	key := labelKey{names: d.labelsID}
 	copy(key.values[:], values)
 	if t.last != nil && t.last.labelKey == key {
 		return t.last
@@ -146,11 +154,11 @@ func (t *Table) labelSet(d *Desc, values []string) *labelSet {
 	if t.last != nil {
 		return t.last
 	}
-	set := &labelSet{labelKey: key}
-	for i := range values {
-		set.pairs[i] = t.pair(&set.names[i], &set.values[i])
+	set := t.labelSets.next()
+	set.labelKey = key
+	for position, i := range d.byName {
+		set.pairs[position] = t.pair(&d.labels[i], &set.values[i])
 	}
-	slices.SortFunc(set.pairs[:len(values)], func(a, b *dto.LabelPair) int { return strings.Compare(*a.Name, *b.Name) })
 	t.sets[key], t.last = set, set
 	return set
 }
