@@ -39,3 +39,29 @@ func TestWaitsCountTheTimeInWhichAnyRequestWaits(t *testing.T) {
 		}
 	})
 }
+
+func TestMemoryIsNamedOnlyIfNoOtherWaitExplainsIt(t *testing.T) {
+	for _, tt := range []struct {
+		other  Cause
+		length time.Duration // of 10 s in which it waits for memory
+		want   Cause
+	}{
+		{ForCPU, 0, ForMemory},
+		{ForCPU, 4 * time.Second, ForMemory},
+		{ForCPU, 6 * time.Second, ForCPU},
+		{ForDisk, 6 * time.Second, ForDisk},
+		{ForDownloads, 6 * time.Second, ForDownloads},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var w Waits
+			memory, other := w.Begin(ForMemory), w.Begin(tt.other)
+			time.Sleep(tt.length)
+			other.End()
+			time.Sleep(10*time.Second - tt.length)
+			memory.End()
+			if got := w.Longest().For; got != tt.want.String() {
+				t.Errorf("beside %v for %s: got %s, want %s", tt.length, tt.other, got, tt.want)
+			}
+		})
+	}
+}
