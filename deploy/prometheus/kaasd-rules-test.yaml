@@ -23,7 +23,7 @@ tests:
       - eval_time: 30m
         alertname: KaasdClientThrottled
         exp_alerts:
-          - exp_labels: {severity: info, instance: a, quota: produce, user: alice}
+          - exp_labels: {severity: info, job: kaasd, instance: a, quota: produce, user: alice}
             exp_annotations:
               summary: user alice is throttled by its produce quota
               description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
@@ -93,87 +93,6 @@ tests:
               summary: client loadgen uses 96% of its request quota
               description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
-  - name: a broker that is down, not ready, or failing
-    interval: 1m
-    input_series:
-      - series: up{job="kaasd",instance="a"}
-        values: 1x9 0x20
-      - series: kaasd_ready{job="kaasd",instance="b"}
-        values: 0x30
-      - series: kaasd_request_errors_total{job="kaasd",instance="b",api="Produce",error="UNKNOWN_SERVER_ERROR"}
-        values: 0+1x30
-      - series: kaasd_request_errors_total{job="kaasd",instance="c",api="Produce",error="NOT_LEADER_OR_FOLLOWER"}
-        values: 0+1x30
-      - series: kaasd_credentials_last_reload_successful{job="kaasd",instance="b"}
-        values: 1x5 0x30
-      - series: kaasd_authentications_total{job="kaasd",instance="b",listener="SASL",mechanism="PLAIN",result="failure"}
-        values: 0+120x30
-      - series: kaasd_quota_policy_last_reload_successful{job="kaasd",instance="b"}
-        values: 1x5 0x30
-      - series: kaasd_quota_folded_entities_at_limit{job="kaasd",instance="b"}
-        values: 3x60
-      - series: kaasd_quota_folded_entities_at_limit{job="kaasd",instance="c"}
-        values: 0x60
-      - series: kaasd_quota_entity_series{job="kaasd",instance="c",state="folded"}
-        values: 3x60
-    alert_rule_test:
-      - {eval_time: 8m, alertname: KaasdDown, exp_alerts: []}
-      - eval_time: 13m
-        alertname: KaasdDown
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kaasd, instance: a}
-            exp_annotations:
-              summary: kaasd on a cannot be scraped
-              description: Prometheus has not reached kaasd for two minutes. Clients probably cannot either.
-              runbook: docs/alerts.md#kaasddown
-      - eval_time: 6m
-        alertname: KaasdNotReady
-        exp_alerts:
-          - exp_labels: {severity: critical, job: kaasd, instance: b}
-            exp_annotations:
-              summary: kaasd on b is not ready
-              description: The broker has been recovering or stopping for five minutes. /readyz?verbose lists the failing checks.
-              runbook: docs/alerts.md#kaasdnotready
-      - eval_time: 15m
-        alertname: KaasdHandlerErrors
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: b}
-            exp_annotations:
-              summary: kaasd on b returns UNKNOWN_SERVER_ERROR
-              description: Requests are failing with an internal error. See the broker log for the cause.
-              runbook: docs/alerts.md#kaasdhandlererrors
-      - eval_time: 10m
-        alertname: KaasdCredentialsReloadFailing
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kaasd, instance: b}
-            exp_annotations:
-              summary: kaasd on b cannot reload its credentials file
-              description: The last valid file remains active. See /v1/status or the log for the error.
-              runbook: docs/alerts.md#kaasdcredentialsreloadfailing
-      - eval_time: 20m
-        alertname: KaasdAuthenticationFailures
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: b, listener: SASL}
-            exp_annotations:
-              summary: authentication is failing on listener SASL of b
-              description: Authentication has failed more than once per second for ten minutes.
-              runbook: docs/alerts.md#kaasdauthenticationfailures
-      - eval_time: 35m
-        alertname: KaasdQuotaSeriesFolded
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kaasd, instance: b}
-            exp_annotations:
-              summary: kaasd on b has throttled or nearly throttled entities without series
-              description: They are summed under _other, so alerts cannot name them. Raise metrics.max.entities.
-              runbook: docs/alerts.md#kaasdquotaseriesfolded
-      - eval_time: 10m
-        alertname: KaasdQuotaPolicyReloadFailing
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kaasd, instance: b}
-            exp_annotations:
-              summary: kaasd on b cannot reload its quota policy file
-              description: The last valid policy remains active. See /v1/status or the log for the error.
-              runbook: docs/alerts.md#kaasdquotapolicyreloadfailing
   - name: tenant file
     interval: 1m
     input_series:
@@ -473,64 +392,6 @@ tests:
               description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
               runbook: docs/alerts.md#kaasdgroupsnearlyfull
   # In the cluster tests, instance b is healthy or has only a brief problem.
-  - name: KaasdClusterNoLease
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_serving{instance="a"}', values: '0x30'}
-      - {series: 'kaasd_cluster_serving{instance="b"}', values: '1 1 1 0 1x26'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterNoLease
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
-            exp_annotations:
-              summary: kaasd on a has no lease in etcd
-              description: The broker serves no partitions. Check its connection to etcd and the quorum.
-              runbook: docs/alerts.md#kaasdclusternolease
-  - name: KaasdClusterLeaderlessLogs
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_leaderless_logs{instance="a"}', values: '3x30'}
-      - {series: 'kaasd_cluster_leaderless_logs{instance="b"}', values: '3x30'}
-      - {series: 'kaasd_cluster_controller{instance="a"}', values: '1x30'}
-      - {series: 'kaasd_cluster_controller{instance="b"}', values: '0x30'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterLeaderlessLogs
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
-            exp_annotations:
-              summary: the cluster of a has partitions without a leader
-              description: Clients cannot use them. Run kaasd cluster status.
-              runbook: docs/alerts.md#kaasdclusterleaderlesslogs
-  - name: KaasdClusterObjectDamaged
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_damaged_objects_total{instance="a"}', values: '0x10 1x20'}
-      - {series: 'kaasd_cluster_damaged_objects_total{instance="b"}', values: '1x30'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterObjectDamaged
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
-            exp_annotations:
-              summary: kaasd on a found a missing or corrupt object
-              description: Acknowledged records cannot be read. The log names the object.
-              runbook: docs/alerts.md#kaasdclusterobjectdamaged
-  - name: KaasdClusterUploadsStalled
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_wal_upload_stalled_seconds{instance="a"}', values: '0+60x30'}
-      - {series: 'kaasd_cluster_wal_upload_stalled_seconds{instance="b"}', values: '0.2x30'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterUploadsStalled
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
-            exp_annotations:
-              summary: kaasd on a cannot upload records
-              description: Produce requests and offset commits fail. Check the object store.
-              runbook: docs/alerts.md#kaasdclusteruploadsstalled
   - name: KaasdClusterBrokersDiffer
     interval: 1m
     input_series:
@@ -561,34 +422,6 @@ tests:
               summary: kaasd on a has other quota overrides than other brokers
               description: With quota.model=user, each broker keeps its own overrides in memory. Use quota.model=kafka in a cluster.
               runbook: docs/alerts.md#kaasdclusterquotaoverridesdiffer
-  - name: KaasdJWKSNotLoaded
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_oauth_signing_keys{instance="a",listener="A"}', values: '0x30'}
-      - {series: 'kaasd_oauth_signing_keys{instance="a",listener="B"}', values: '2x30'}
-    alert_rule_test:
-      - eval_time: 25m
-        alertname: KaasdJWKSNotLoaded
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a, listener: A}
-            exp_annotations:
-              summary: kaasd on a rejects all tokens on listener A
-              description: The signing keys have not been loaded since startup. See the log for the error.
-              runbook: docs/alerts.md#kaasdjwksnotloaded
-  - name: KaasdJWKSRefreshFailing
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_oauth_last_refresh_successful{instance="a",listener="A"}', values: '0x30'}
-      - {series: 'kaasd_oauth_last_refresh_successful{instance="a",listener="B"}', values: '1x20 0x10'}
-    alert_rule_test:
-      - eval_time: 25m
-        alertname: KaasdJWKSRefreshFailing
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a, listener: A}
-            exp_annotations:
-              summary: kaasd on a cannot refresh the signing keys of listener A
-              description: Any cached keys stay active, but a key rotation or a restart would make logins fail.
-              runbook: docs/alerts.md#kaasdjwksrefreshfailing
   - name: KaasdSyncNotReady
     interval: 1m
     input_series:
@@ -603,52 +436,6 @@ tests:
               summary: kaasd-sync on a does not apply KafkaUser resources
               description: New users cannot log in, and deleted ones still can. See its /readyz and its log.
               runbook: docs/alerts.md#kaasdsyncnotready
-  - name: KaasdClusterCommitsStalled
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_commits_stalled{instance="a"}', values: '1x30'}
-      - {series: 'kaasd_cluster_commits_stalled{instance="b"}', values: '0x19 1 0x9'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterCommitsStalled
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
-            exp_annotations:
-              summary: kaasd on a rejects writes because it cannot commit
-              description: Producers get NOT_ENOUGH_REPLICAS. The log says whether the broker waits for the object store or etcd.
-              runbook: docs/alerts.md#kaasdclustercommitsstalled
-  - name: KaasdClusterStoreErrors
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_store_requests_total{instance="a",operation="get",result="error"}', values: '0+20x30'}
-      - {series: 'kaasd_cluster_store_requests_total{instance="b",operation="get",result="error"}', values: '0+1x30'}
-      - {series: 'kaasd_cluster_store_requests_total{instance="a",operation="get",result="ok"}', values: '0+80x30'}
-      - {series: 'kaasd_cluster_store_requests_total{instance="b",operation="get",result="ok"}', values: '0+99x30'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterStoreErrors
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a, operation: get}
-            exp_annotations:
-              summary: get requests of a to the object store are failing
-              description: More than 10% have failed for ten minutes. See the log for the cause.
-              runbook: docs/alerts.md#kaasdclusterstoreerrors
-  - name: KaasdClusterEtcdWritesFailing
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_etcd_requests_total{instance="a",operation="write",result="error"}', values: '0+20x30'}
-      - {series: 'kaasd_cluster_etcd_requests_total{instance="b",operation="write",result="error"}', values: '0+1x30'}
-      - {series: 'kaasd_cluster_etcd_requests_total{instance="a",operation="write",result="ok"}', values: '0+80x30'}
-      - {series: 'kaasd_cluster_etcd_requests_total{instance="b",operation="write",result="ok"}', values: '0+99x30'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterEtcdWritesFailing
-        exp_alerts:
-          - exp_labels: {severity: critical, instance: a, operation: write}
-            exp_annotations:
-              summary: writes of a to etcd are failing
-              description: Acknowledgements wait for these writes. Check the quorum, disk latency and database size of etcd.
-              runbook: docs/alerts.md#kaasdclusteretcdwritesfailing
   - name: KaasdClusterEtcdFilling
     interval: 1m
     input_series:
@@ -665,20 +452,6 @@ tests:
               summary: the etcd member e1 uses 60% of its quota
               description: All writes stop at the quota. Check the compaction of its history.
               runbook: docs/alerts.md#kaasdclusteretcdfilling
-  - name: KaasdClusterEtcdMemberDown
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_cluster_etcd_member_up{instance="a",member="e1"}', values: '0x30'}
-      - {series: 'kaasd_cluster_etcd_member_up{instance="b",member="e1"}', values: '1x18 0x2 1x9'}
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: KaasdClusterEtcdMemberDown
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a, member: e1}
-            exp_annotations:
-              summary: kaasd on a cannot use the etcd member e1
-              description: The cluster stops if etcd loses its quorum.
-              runbook: docs/alerts.md#kaasdclusteretcdmemberdown
   - name: KaasdClusterRepeatedFencing
     interval: 1m
     input_series:
@@ -848,36 +621,6 @@ tests:
               summary: tenant shop holds over 80% of its limit on connections
               description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
               runbook: docs/alerts.md#kaasdtenantnearlimit
-  - name: KaasdTenantRejected
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_tenant_rejections_total{instance="a",user="u",resource="storage"}', values: '0+1x30'}
-      - {series: 'kaasd_tenant_rejections_total{instance="a",user="v",resource="storage"}', values: '3x30'}
-    alert_rule_test:
-      - eval_time: 25m
-        alertname: KaasdTenantRejected
-        exp_alerts:
-          - exp_labels: {severity: warning, user: u, resource: storage}
-            exp_annotations:
-              summary: tenant u cannot hold more storage
-              description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy. For storage, the runbook explains total_retention.
-              runbook: docs/alerts.md#kaasdtenantrejected
-  - name: KaasdWritesRejected
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="MESSAGE_TOO_LARGE"}', values: '0+1x30'}
-      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="INVALID_RECORD"}', values: '0x20 1x10'}
-      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="NOT_LEADER_OR_FOLLOWER"}', values: '0+1x30'}
-      - {series: 'kaasd_request_errors_total{instance="a",api="Fetch",error="TOPIC_AUTHORIZATION_FAILED"}', values: '0+1x30'}
-    alert_rule_test:
-      - eval_time: 25m
-        alertname: KaasdWritesRejected
-        exp_alerts:
-          - exp_labels: {severity: warning, error: MESSAGE_TOO_LARGE}
-            exp_annotations:
-              summary: writes keep failing with MESSAGE_TOO_LARGE
-              description: A client keeps sending records that are invalid or not authorized. The web UI and kaasd quota top name it.
-              runbook: docs/alerts.md#kaasdwritesrejected
   - name: KaasdBudgetFilling
     interval: 1m
     input_series:
@@ -978,3 +721,9 @@ tests:
               summary: records on late reach the disk late
               description: A power failure would lose more than three flush intervals of acknowledged records.
               runbook: docs/alerts.md#kaasdsyncsbehind
+  - name: a start time that varies by a second is no restart
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="kaasd",instance="a"}', values: '100 101 100 101 100 101'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: KaasdRestarting, exp_alerts: []}

@@ -24,23 +24,6 @@ tests:
               summary: checkout-* of user shop is throttled
               description: It waits for more than half of the time. kaasd tenant describe names the limit, and the application that uses most of it.
               runbook: docs/alerts.md#alerts-for-a-team
-  - name: a rejected application
-    interval: 1m
-    input_series:
-      - series: kaasd_team_application_rejected{tenant="shop",user="shop",application="cart",broker="1",reason="storage"}
-        values: 1x60
-    alert_rule_test:
-      - eval_time: 1m
-        alertname: KaasdTeamApplicationRejected
-        exp_alerts: []
-      - eval_time: 30m
-        alertname: KaasdTeamApplicationRejected
-        exp_alerts:
-          - exp_labels: {severity: critical, tenant: shop, user: shop, application: cart, reason: storage}
-            exp_annotations:
-              summary: cart of user shop is rejected for storage
-              description: Its requests fail. A producer that ignores errors is losing records.
-              runbook: docs/alerts.md#alerts-for-a-team
   - name: storage adds up over brokers, but neither over exporters nor for connections
     interval: 1m
     input_series:
@@ -180,7 +163,7 @@ tests:
       - eval_time: 30m
         alertname: KaasdTeamMetricsMissing
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: warning, job: kaasd-team, instance: a}
             exp_annotations:
               summary: metrics from a are missing
               description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.

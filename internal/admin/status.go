@@ -108,6 +108,8 @@ type Counts struct {
 	Quotas      int `json:"quotas"` // entities with a base quota or an override
 	// InactiveQuotas counts the entities whose stored quotas the quota model ignores.
 	InactiveQuotas int `json:"inactive_quotas"`
+	// OfflineLogs counts a single node's partitions and internal logs that reject all requests.
+	OfflineLogs int `json:"offline_logs"`
 }
 
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {

@@ -136,6 +136,9 @@ func (b *Broker) status() admin.Status {
 	s.Data.Disk = b.diskStatus()
 	s.Counts.Connections, s.Counts.Topics, s.Counts.Partitions = b.server.Connections(), len(image.Topics()), image.Partitions()
 	s.Counts.InactiveQuotas = b.inactiveQuotas()
+	if local, ok := b.store.(interface{ OfflineLogs() int }); ok {
+		s.Counts.OfflineLogs = local.OfflineLogs()
+	}
 	for _, l := range b.server.Listeners() {
 		s.Listeners = append(s.Listeners, admin.Listener{Name: l.Name, Protocol: string(l.Protocol), Address: l.Address, Advertised: l.Advertised()})
 	}

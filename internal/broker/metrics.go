@@ -27,6 +27,7 @@ func (b *Broker) registerStateMetrics() {
 	})
 	_, reserve, _ := b.store.FreeSpace()
 	f.GaugeFunc("kaasd_disk_reserve_bytes", "Free space below which writes are rejected (log.disk.reserve).", func() float64 { return float64(reserve) })
+	f.Gauge("kaasd_memory_limit_bytes", "Memory that the broker may use (memory.limit).").Set(float64(b.cfg.MemoryLimit))
 	f.GaugeFunc("kaasd_quota_inactive_entities", "Entities whose stored quotas are not enforced because quota.model is not kafka.",
 		func() float64 { return float64(b.inactiveQuotas()) })
 	tenants := func() *stored.Set { return b.metadata.Image().Tenants() }

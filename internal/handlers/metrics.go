@@ -40,6 +40,11 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 		r.duration = duration.WithLabelValues(r.Name)
 		m.errors.WithLabelValues(r.Name, kafka.UnknownServerError.String()) // an alert needs this series to start at 0
 	}
+	// rate() does not count the first value of a series, which would hide the first burst of each error.
+	for _, code := range writeRejections {
+		m.errors.WithLabelValues(kafka.KeyProduce.String(), code.String())
+	}
+	m.errors.WithLabelValues(kafka.KeyProduce.String(), kafka.NotEnoughReplicas.String())
 	for _, listener := range o.SASLListeners {
 		for _, mechanism := range o.mechanisms(listener) {
 			m.initLoginSeries(listener, mechanism)

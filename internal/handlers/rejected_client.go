@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,22 +14,19 @@ import (
 // maxRejectionMessage bounds the message that the record of a client keeps.
 const maxRejectionMessage = 400
 
-// rejectsWrite reports whether a Produce error means that the broker does not accept the
+// writeRejections are the Produce errors which mean that the broker does not accept the
 // records. Errors that a producer recovers from by itself, as after a move, do not count.
-func rejectsWrite(code kafka.Code) bool {
-	switch code {
-	case kafka.PolicyViolation, kafka.KafkaStorageError, kafka.RecordListTooLarge, kafka.InvalidTimestamp, kafka.InvalidTopic,
-		kafka.InvalidRequiredAcks, kafka.TopicAuthorizationFailed, kafka.TransactionalIDAuthorizationFailed:
-		return true
-	}
-	return isValidationError(code)
+var writeRejections = []kafka.Code{
+	kafka.PolicyViolation, kafka.KafkaStorageError, kafka.RecordListTooLarge, kafka.InvalidTimestamp, kafka.InvalidTopic,
+	kafka.InvalidRequiredAcks, kafka.TopicAuthorizationFailed, kafka.TransactionalIDAuthorizationFailed,
+	kafka.CorruptMessage, kafka.InvalidRecord, kafka.MessageTooLarge, kafka.UnsupportedCompressionType,
 }
 
 // noteRejection makes the reports show the client as rejected, if err is a rejected write or
 // comes from a tenant's limit or budget.
 func (c *call) noteRejection(err error, code kafka.Code) {
 	atLimit, _ := errors.AsType[*tenant.Rejection](err)
-	isWrite := c.header.Key == kafka.KeyProduce && rejectsWrite(code)
+	isWrite := c.header.Key == kafka.KeyProduce && slices.Contains(writeRejections, code)
 	if atLimit == nil && !isWrite {
 		return
 	}

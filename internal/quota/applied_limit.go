@@ -136,10 +136,11 @@ func (e *Enforcer) ownLimit(c usage.Key, k model.Kind, now int64) []report.Appli
 // bindingLimit returns the value of ClientTraffic.Limit. The caller holds sharedState.mu.
 func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best *report.AppliedLimit) {
 	cause, throttled := r.Causes.Longest(now, k)
-	scope, name := scopeOfCause(cause)
+	shared, _ := cause.Limit.(*sharedLimit)
+	scope, name := shared.Scope()
 	var topics []*sharedLimit
 	if scope == report.ScopeTopic {
-		topics = append(topics, cause.Limit.(*sharedLimit))
+		topics = append(topics, shared)
 	} else if last := r.State.lastTopic[k].Load(); last != nil {
 		topics = append(topics, last)
 	}
@@ -155,9 +156,9 @@ func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best 
 	return best
 }
 
-// scopeOfCause returns the scope and the name of a limit that has throttled a client.
-func scopeOfCause(cause usage.Cause) (scope, name string) {
-	if l, _ := cause.Limit.(*sharedLimit); l != nil {
+// Scope implements usage.Limit. A nil limit stands for the client's own quota.
+func (l *sharedLimit) Scope() (scope, name string) {
+	if l != nil {
 		return l.scope, l.name
 	}
 	return report.ScopeQuota, ""

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )
@@ -136,6 +137,27 @@ func BenchmarkScrape(b *testing.B) {
 				}
 			}
 		})
+	}
+	for _, limit := range [][2]string{{"quota", "quotas: [{user: u, produce: 1}]"}, {"pool", "pools: [{name: p, users: [u], produce: 1}]"}} {
+		b.Run("throttled by a "+limit[0], func(b *testing.B) { scrapeThrottled(b, limit[1]) })
+	}
+}
+
+// scrapeThrottled gathers the series of 500 muted clients as the broker does.
+func scrapeThrottled(b *testing.B, policy string) {
+	reg := metric.NewRegistry()
+	e := New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), reg)
+	setPolicy(b, e, policy)
+	for i := range 500 {
+		c := e.Client("u", fmt.Sprint("client-", i))
+		if c.Mute(c.Charge(model.Produce, 1<<20, time.Now())) == nil {
+			b.Fatalf("client %d is not throttled", i)
+		}
+	}
+	for b.Loop() {
+		if _, err := reg.Gather(); err != nil {
+			b.Fatal(err)
+		}
 	}
 }
 

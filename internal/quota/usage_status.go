@@ -66,7 +66,7 @@ func clientUsage(r *clientRecord, c bucket.Clock, now int64) report.ClientUsage 
 		u.LastThrottledBy = model.Kind(r.State.throttledKind.Load()).String()
 	}
 	if cause, found := r.Causes.Longest(now); found {
-		scope, name := scopeOfCause(cause)
+		scope, name := cause.Limit.Scope()
 		u.ThrottledBy = &report.Cause{Quota: cause.Kind.String(), Scope: scope, Name: name}
 	}
 	return u

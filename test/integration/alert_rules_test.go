@@ -18,7 +18,7 @@ func knownMetrics(t *testing.T) map[string]bool {
 	if err != nil || len(lists) == 0 {
 		t.Fatalf("found no golden files: %v", err)
 	}
-	known := map[string]bool{"up": true}
+	known := map[string]bool{"up": true, "process_start_time_seconds": true}
 	for _, list := range lists {
 		raw, err := os.ReadFile(list)
 		if err != nil {
@@ -85,7 +85,7 @@ func TestAlertRulesUseKnownMetricsAndRunbooks(t *testing.T) {
 // metricsIn returns the metric names in a PromQL expression: words with an
 // underscore or colon outside strings, label lists and function names.
 func metricsIn(expr string) []string {
-	expr = regexp.MustCompile(`"[^"]*"|\{[^}]*\}|(by|on) *\([^)]*\)|\[[^\]]*\]|\w+\(`).ReplaceAllString(expr, " ")
+	expr = regexp.MustCompile(`"[^"]*"|\{[^}]*\}|(by|on|without) *\([^)]*\)|\[[^\]]*\]|\w+\(`).ReplaceAllString(expr, " ")
 	words := regexp.MustCompile(`[a-z_][a-z0-9_:]*`).FindAllString(expr, -1)
 	return slices.DeleteFunc(words, func(word string) bool { return word != "up" && !strings.ContainsAny(word, "_:") })
 }
@@ -94,5 +94,24 @@ func TestMetricsIn(t *testing.T) {
 	got := metricsIn(`sum by (instance, user_id) (rate(kaasd_a_total{error="NOT_A_NAME"}[5m])) / on (job_x) kaasd:b:ratio > 0.5 and up == 0`)
 	if want := []string{"kaasd_a_total", "kaasd:b:ratio", "up"}; !slices.Equal(got, want) {
 		t.Errorf("metrics = %q, want %q", got, want)
+	}
+}
+
+// Releases share the job, and their tenants can share a name. Alertmanager also routes by the namespace.
+func TestAlertRulesKeepReleasesApart(t *testing.T) {
+	for _, name := range []string{"kaasd-rules.yaml", "kaasd-team-rules.yaml"} {
+		raw, err := os.ReadFile(filepath.Join("..", "..", "deploy", "prometheus", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		lists := regexp.MustCompile(`\b(?:by|on) \((.*?)\)`).FindAllStringSubmatch(string(raw), -1)
+		if len(lists) == 0 {
+			t.Errorf("%s has no aggregation", name)
+		}
+		for _, list := range lists {
+			if !strings.HasPrefix(list[1], "namespace, service, job") {
+				t.Errorf("%s: got %s, want it to begin with namespace, service, job", name, list[0])
+			}
+		}
 	}
 }

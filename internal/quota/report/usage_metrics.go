@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
@@ -17,6 +18,8 @@ var (
 		"Bytes of the client's Produce requests and Fetch responses.", clientLabels...)
 	clientThrottledDesc = metric.NewDesc("kaasd_client_throttled_seconds_total",
 		"Time during which at least one of the client's connections was muted.", clientLabels...)
+	clientLastThrottledDesc = metric.NewDesc("kaasd_client_last_throttled_timestamp_seconds",
+		"When the client was last throttled, and by which limit.", "user", "client_id", "quota", "scope", "name")
 	clientRequestsDesc    = entityDesc("kaasd_client_requests_total", "Requests of the client.")
 	clientConnectionsDesc = entityDesc("kaasd_client_connections", "Open connections of the client.")
 	clientsDesc           = metric.NewDesc("kaasd_client_tracked", "Pairs of user and client ID whose usage is kept.")
@@ -27,7 +30,9 @@ type UsageCollector func() usage.Scrape
 
 // Descs implements metric.Source.
 func (UsageCollector) Descs() []*metric.Desc {
-	return []*metric.Desc{clientBytesDesc, clientThrottledDesc, clientRequestsDesc, clientConnectionsDesc, clientsDesc}
+	return []*metric.Desc{
+		clientBytesDesc, clientThrottledDesc, clientLastThrottledDesc, clientRequestsDesc, clientConnectionsDesc, clientsDesc,
+	}
 }
 
 // Gather implements metric.Source.
@@ -45,5 +50,9 @@ func (c UsageCollector) Gather(out *metric.Table) {
 		}
 		out.Counter(clientRequestsDesc, values.Requests(), l.User, l.ClientID)
 		out.Gauge(clientConnectionsDesc, float64(values.Connections), l.User, l.ClientID)
+		if last := values.LastThrottle; !last.At.IsZero() {
+			scope, name := last.Limit.Scope()
+			out.Gauge(clientLastThrottledDesc, float64(last.At.Unix()), l.User, l.ClientID, last.Kind.String(), scope, kafka.Label(name))
+		}
 	}
 }

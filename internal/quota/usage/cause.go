@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 )
@@ -16,14 +17,27 @@ const maxCauses = 8
 // Cause is a limit that throttles a client.
 type Cause struct {
 	Kind  model.Kind
-	Limit any // comparable; chosen by the caller
+	Limit Limit
+}
+
+// Limit identifies a limit, so it must be comparable.
+type Limit interface {
+	// Scope returns the kind of the limit and its name, as reports show them.
+	Scope() (scope, name string)
+}
+
+// Throttle is when a client was last muted, and the cause that had then muted it longest.
+type Throttle struct {
+	Cause
+	At time.Time // zero if there is none
 }
 
 // Causes measures how long each limit has muted a client within bucket.RateWindow. It is
-// safe for concurrent use, and holds nothing for a client that is not throttled.
+// safe for concurrent use, and holds nothing for a client that was not throttled lately.
 type Causes struct {
 	mu     sync.Mutex
 	recent []*causeTime
+	last   *Throttle // outlasts recent by series.Hold, so that a scrape finds a short job
 }
 
 type causeTime struct {
@@ -58,6 +72,10 @@ func (c *Causes) BeginMute(cause Cause, clock bucket.Clock) *Counter {
 func (c *Causes) Longest(now int64, kinds ...model.Kind) (cause Cause, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.longest(now, kinds...)
+}
+
+func (c *Causes) longest(now int64, kinds ...model.Kind) (cause Cause, found bool) {
 	longest := int64(-1)
 	for _, t := range c.recent {
 		if len(kinds) > 0 && !slices.Contains(kinds, t.Kind) {
@@ -70,10 +88,38 @@ func (c *Causes) Longest(now int64, kinds ...model.Kind) (cause Cause, found boo
 	return cause, longest >= 0
 }
 
+// lastThrottle returns the zero value unless the client was muted within series.Hold.
+func (c *Causes) lastThrottle(now int64) Throttle {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.updateLast(now)
+	if c.last == nil {
+		return Throttle{}
+	}
+	return *c.last
+}
+
+func (c *Causes) updateLast(now int64) {
+	mutedSinceSample := func(t *causeTime) bool {
+		return t.counter.current(now)[mutedNanosCount] > t.sampled[len(t.sampled)-1]
+	}
+	switch {
+	case slices.ContainsFunc(c.recent, mutedSinceSample):
+		if c.last == nil {
+			c.last = new(Throttle)
+		}
+		c.last.Cause, _ = c.longest(now)
+		c.last.At = time.Now()
+	case c.last != nil && time.Since(c.last.At) >= series.Hold:
+		c.last = nil
+	}
+}
+
 // sample advances the window. It is called once per second.
 func (c *Causes) sample(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.updateLast(now)
 	c.recent = slices.DeleteFunc(c.recent, func(t *causeTime) bool {
 		last := copy(t.sampled[:], t.sampled[1:])
 		t.sampled[last] = t.counter.current(now)[mutedNanosCount]

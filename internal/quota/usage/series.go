@@ -91,8 +91,9 @@ type Scrape struct {
 
 // Values is the values of one series.
 type Values struct {
-	Connections int
-	counts      [model.Directions + 1]bucket.Counts
+	Connections  int
+	LastThrottle Throttle // only of a client that has its own series
+	counts       [model.Directions + 1]bucket.Counts
 }
 
 // Bytes returns the bytes in one direction.
@@ -111,12 +112,12 @@ func (v *Values) Requests() float64 { return float64(v.counts[model.Directions][
 // for n users, and together for the others.
 func (t *Table[T]) Scrape(n int, nearLimit func(*Client[T]) bool, now int64) Scrape {
 	t.assignSeries(n, nearLimit, now)
-	s := Scrape{Series: map[Key]Values{}, Records: len(t.records)}
+	s := Scrape{Series: make(map[Key]Values, min(n, len(t.records))), Records: len(t.records)}
 	t.folded.Connections = 0
 	for _, r := range t.records {
 		t.report(r, now)
 		if r.series.exported {
-			s.add(Key{kafka.Label(r.User), kafka.Label(r.ClientID)}, r.open, &r.series.counters)
+			s.add(Key{kafka.Label(r.User), kafka.Label(r.ClientID)}, r.open, r.Causes.lastThrottle(now), &r.series.counters)
 		}
 	}
 	t.scrapeUsers(&s, n, now)
@@ -127,9 +128,12 @@ func (t *Table[T]) Scrape(n int, nearLimit func(*Client[T]) bool, now int64) Scr
 }
 
 // add adds to a series, because long names can share a label.
-func (s *Scrape) add(labels Key, connections int, counters *[model.Directions + 1]series.Counter[bucket.Counts]) {
+func (s *Scrape) add(labels Key, connections int, last Throttle, counters *[model.Directions + 1]series.Counter[bucket.Counts]) {
 	values := s.Series[labels]
 	values.Connections += connections
+	if last.At.After(values.LastThrottle.At) {
+		values.LastThrottle = last
+	}
 	for i, counter := range counters {
 		values.counts[i] = values.counts[i].Plus(counter.Own)
 	}

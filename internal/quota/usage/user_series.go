@@ -59,7 +59,7 @@ func (t *Table[T]) scrapeUsers(s *Scrape, n int, now int64) {
 	}
 	for _, u := range series.Assign(n, maps.Values(t.users), heaviest, fold) {
 		update(u, true)
-		s.add(Key{kafka.Label(u.name), kafka.OtherLabel}, u.total.Connections, &u.counters)
+		s.add(Key{kafka.Label(u.name), kafka.OtherLabel}, u.total.Connections, Throttle{}, &u.counters)
 	}
 	for name, u := range t.users {
 		u.total.Connections = 0

@@ -39,6 +39,7 @@ type Log struct {
 	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded
 	positions       *positionCache                 // set before segs
 	failed          atomic.Pointer[failure]        // non-nil once the log is offline
+	loadFailed      atomic.Bool                    // the last attempt to load it has failed, and not for a transient cause
 	dirty           atomic.Bool                    // in Store.dirty
 	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
 	retentionQueued atomic.Bool                    // in Store.rolled
@@ -117,7 +118,9 @@ func (l *Log) ready() error {
 		return nil
 	}
 	if l.state == nil {
-		if err := l.load(time.Now()); err != nil {
+		err := l.load(time.Now())
+		l.loadFailed.Store(err != nil && !transient(err))
+		if err != nil {
 			return l.report("open", err)
 		}
 	}

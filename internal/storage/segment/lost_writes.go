@@ -30,6 +30,7 @@ func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites || s
 
 // MarkLostWrites durably sets MayHaveLostWrites. It must precede the appends of producers.
 func (s *Store) MarkLostWrites() error {
+	s.metrics.lostUnsynced.SetToCurrentTime()
 	if err := s.updateProperties((*properties).markLost); err != nil {
 		return err
 	}
@@ -70,6 +71,7 @@ func (r *recovery) noteLostWrites(seg *segment, reason error) error {
 	}
 	r.l.logger().Warn("writes were lost; recovering as after a power failure",
 		zap.String("evidence", "a log has damage that a process crash cannot leave"), zap.Int64("end_offset", r.end))
+	s.metrics.lostUnsynced.SetToCurrentTime()
 	return s.updateProperties((*properties).markLost)
 }
 

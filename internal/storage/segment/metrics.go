@@ -13,6 +13,9 @@ var errorKinds = []string{"append", "cut", "delete", "full", "gap", "open", "rea
 type metrics struct {
 	errors *prometheus.CounterVec
 
+	// Most losses are found at startup, where a counter would rise before its first scrape.
+	lostToDamage, lostUnsynced prometheus.Gauge
+
 	syncedAlone, syncedTogether prometheus.Counter
 	syncTime                    prometheus.Histogram
 }
@@ -23,6 +26,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	for _, kind := range errorKinds {
 		m.errors.WithLabelValues(kind)
 	}
+	losses := metric.With(reg).GaugeVec("kaasd_storage_last_loss_timestamp_seconds",
+		"When this process last found that acknowledged records are or may be lost, or 0.", "cause")
+	m.lostToDamage = losses.WithLabelValues("damage")
+	m.lostUnsynced = losses.WithLabelValues("unsynced")
 	syncs := metric.With(reg).CounterVec("kaasd_storage_syncs_total",
 		"Number of times that a partition log was synced, by whether it shared the disk's flush with others.", "flush")
 	m.syncedAlone = syncs.WithLabelValues("own")
@@ -33,7 +40,16 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return m
 }
 
-func (s *Store) registerBacklog(reg prometheus.Registerer) {
+// countGap counts a range of synced records that is missing or corrupt.
+func (m *metrics) countGap() {
+	m.errors.WithLabelValues("gap").Inc()
+	m.lostToDamage.SetToCurrentTime()
+}
+
+func (s *Store) registerState(reg prometheus.Registerer) {
+	metric.With(reg).GaugeFunc("kaasd_storage_offline_logs",
+		"Number of logs that reject all requests, because a sync has failed or they cannot be loaded.",
+		func() float64 { return float64(s.OfflineLogs()) })
 	metric.With(reg).GaugeFunc("kaasd_storage_oldest_unsynced_seconds",
 		"Age of the oldest record that awaits a sync, or 0. Records under log.flush=os await none.",
 		func() float64 { return s.backlog.Age().Seconds() })

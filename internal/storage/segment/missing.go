@@ -147,7 +147,7 @@ func (l *Log) reportMissingDir() {
 	if m.recoveryPoint <= m.start {
 		return
 	}
-	l.store.metrics.errors.WithLabelValues("gap").Inc()
+	l.store.metrics.countGap()
 	l.logger().Error("partition directory is missing; its records are lost (stop the broker and restore the data directory from a backup)",
 		zap.String("dir", l.dir()), zap.Int64("start_offset", m.start), zap.Int64("end_offset", m.end))
 }

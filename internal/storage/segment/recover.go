@@ -49,6 +49,7 @@ func (l *Log) recoverAtStart() {
 		err = l.loadFrom(r)
 	}
 	if err != nil {
+		l.loadFailed.Store(!transient(err))
 		l.report("open", err)
 	}
 }

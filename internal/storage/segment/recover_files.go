@@ -121,7 +121,7 @@ func (r *recovery) reportShortened(m *checkpointEntry) {
 }
 
 func (r *recovery) reportGap(base int64, text string) {
-	r.l.store.metrics.errors.WithLabelValues("gap").Inc()
+	r.l.store.metrics.countGap()
 	r.l.logger().Error(text, zap.String("segment", path.Join(r.dir, baseName(base)+logSuffix)))
 }
 

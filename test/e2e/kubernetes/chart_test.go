@@ -162,7 +162,9 @@ func (c *cluster) testFullValues(t *testing.T) {
 	var rule struct{ Spec any }
 	var want any
 	must(t, c.get(r.path("monitoring.coreos.com/v1", "prometheusrules/kaasd"), &rule))
-	must(t, yaml.Unmarshal(readFile(t, deployDir+"/prometheus/kaasd-rules.yaml"), &want))
+	ownTargets := fmt.Sprintf(`absent(up{job="kaasd", namespace=%q, service="kaasd-headless"})`, r.namespace)
+	rules := strings.Replace(string(readFile(t, deployDir+"/prometheus/kaasd-rules.yaml")), `absent(up{job="kaasd"})`, ownTargets, 1)
+	must(t, yaml.Unmarshal([]byte(rules), &want))
 	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(rule.Spec)); diff != "" {
 		t.Errorf("rules (-want +got):\n%s", diff)
 	}

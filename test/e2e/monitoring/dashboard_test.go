@@ -10,9 +10,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kaasd/internal/codec/record"
 	"kaasd/test/harness"
 )
 
@@ -29,7 +32,26 @@ type dashboard struct {
 
 func TestDashboardQueriesReturnData(t *testing.T) {
 	t.Parallel()
-	checkDashboard(t, "kaasd.json", startLoadedBroker(t, t.TempDir()))
+	b := startLoadedBroker(t, t.TempDir())
+	abandonRequest(t, b)
+	checkDashboard(t, "kaasd.json", b)
+}
+
+// abandonRequest lets a member of the pool batch leave while the pool's limit holds its second request.
+func abandonRequest(t *testing.T, b *harness.Broker) {
+	conn, err := harness.Dial(b.Address, harness.Timeout)
+	must(t, err)
+	defer conn.Close()
+	conn.ClientID = new("batch-2")
+	request := func(size int) kmsg.Request {
+		partition := kmsg.ProduceRequestTopicPartition{Records: record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, size)).Batch()}
+		topic := kmsg.ProduceRequestTopic{Topic: "logs.app", Partitions: []kmsg.ProduceRequestTopicPartition{partition}}
+		return &kmsg.ProduceRequest{Version: 8, Acks: 1, Topics: []kmsg.ProduceRequestTopic{topic}}
+	}
+	must(t, conn.Send(request(700_000)))
+	must(t, conn.AwaitAck())
+	must(t, conn.Send(request(1)))
+	time.Sleep(2 * time.Second) // after a shorter wait, the request would be stored
 }
 
 // checkDashboard waits until every query of a dashboard returns data about b.

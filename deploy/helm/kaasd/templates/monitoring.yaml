@@ -33,7 +33,13 @@ kind: PrometheusRule
 metadata:
   {{- include "kaasd.metadata" (list . "" .Values.prometheusRule.labels) | nindent 2 }}
 spec:
-  {{- .Files.Get "files/rules.yaml" | nindent 2 }}
+  {{- $rules := .Files.Get "files/rules.yaml" }}
+  {{- if .Values.serviceMonitor.enabled }}
+  {{- /* Another release's targets must not hide that this one has none. */}}
+  {{- $own := printf `absent(up{job="kaasd", namespace=%q, service="%s-headless"})` .Release.Namespace (include "kaasd.name" .) }}
+  {{- $rules = replace `absent(up{job="kaasd"})` $own $rules }}
+  {{- end }}
+  {{- $rules | nindent 2 }}
 {{- end }}
 {{- if .Values.dashboard.enabled }}
 ---

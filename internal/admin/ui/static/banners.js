@@ -43,6 +43,12 @@ function diskBanner({ data: { disk } }) {
 }
 
 /** @param {Status} status */
+function offlineBanner({ counts: { offline_logs: logs = 0 } }) {
+  const title = `${plural(logs, "partition")} ${logs === 1 ? "is" : "are"} offline.`;
+  return logs > 0 && banner("bad", title, "Clients get KAFKA_STORAGE_ERROR. The log has the cause. Repair the disk, and restart the broker.");
+}
+
+/** @param {Status} status */
 function pendingBanner({ tenants_file }) {
   const pending = tenants_file?.pending ?? [];
   if (pending.length === 0) return null;
@@ -68,6 +74,7 @@ export function banners({ status, notReady, usage }, view) {
   return [
     notReady && banner("bad", "The broker is not ready.", notReady),
     ...(usage.brokers?.missing ?? []).map(({ id, reason }) => banner("warn", `Node ${id} is missing from these figures:`, reason)),
+    offlineBanner(status),
     diskBanner(status),
     rejected > 0 && !listsRejections && rejectionBanner(rejected),
     ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
