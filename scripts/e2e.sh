@@ -37,8 +37,8 @@ run_suite() {
 
 export RATES=${RATES:-user shares changes doors raise} # the soak adds "levels"
 export PROBE_SECONDS=0 # rates holds the same limit as the probe of kafka-configs
-# go-suite leaves cluster to cluster-faults. The other three have only tests of the soak.
-PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|arm64|docker|powercut)$' | xargs)
+# go-suite leaves cluster to cluster-faults, and drills to prometheus. The other three have only tests of the soak.
+PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|drills|arm64|docker|powercut)$' | xargs)
 export PACKAGES
 
 for suite in ${SUITES:-$shared $alone}; do

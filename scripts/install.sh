@@ -25,6 +25,8 @@ need make make
 need curl curl
 if [ "$only" != smoke ]; then
   need promtool prometheus
+  need vmalert victoria-metrics
+  [ "$(id -u)" != 0 ] || need mkfs.ext4 e2fsprogs # only root breaks a file system
   need chromium chromium
   need podman podman
   need buildah buildah
@@ -43,7 +45,6 @@ if [ "$only" != smoke ]; then
   need systemd-analyze systemd
 fi
 if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the power cuts and Docker Engine
-  need mkfs.ext4 e2fsprogs
   need mkfs.xfs xfsprogs
   need iptables iptables
 fi

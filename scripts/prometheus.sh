@@ -66,4 +66,8 @@ has "Prometheus sees it ready" "$(query kaasd_ready)" '"1"\]'
 has "Prometheus knows who was throttled" "$(query 'kaasd_quota_entity_throttle_seconds_total{quota="produce",client_id="pipes"} > 0')" '"client_id":"pipes"'
 has "Prometheus loaded the alerts" "$(curl -s "http://$prom/api/v1/rules")" 'KaasdClientThrottled'
 kill $prom_pid && wait $prom_pid
+
+# The drills mostly wait, so more of them run at once than the machine has cores.
+KAASD_BINARY=$kaasd KAASD_CACHE=$cache PACKAGES=./test/e2e/drills "$root/scripts/go-suite.sh" -parallel 4 >"$work/drills" 2>&1 || fail "the drills"
+count "$work/drills"
 total

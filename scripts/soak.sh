@@ -16,7 +16,7 @@ export ALL_CLIENTS=1
 # These mostly wait, so they share the machine. The longest come first.
 shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts differential docker systemd team-tools'
 # These need every core, or measure time.
-alone='kubelet power-cuts rates goodput links container mixed tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
+alone='kubelet drills power-cuts rates goodput links container mixed tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
@@ -36,7 +36,7 @@ run_part() {
   tests) SOAK=$length go test -timeout 2h ./... ;;
   flakes) go run ./scripts/flakes -runs 300 ./... ;;
   race) SLOW=1 scripts/race.sh ;;
-  go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|container|differential|docker|goodput|kubelet|powercut|proxy|teamtools)$' | xargs)" ;;
+  go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|container|differential|docker|drills|goodput|kubelet|powercut|proxy|teamtools)$' | xargs)" ;;
   goodput) e2e ./test/e2e/goodput -skip 'Impatient|MixedLoad|TableOfLinks|KnownBacklogs' ;;
   links) e2e ./test/e2e/goodput -run 'TableOfLinks|KnownBacklogs' ;;
   mixed) e2e ./test/e2e/goodput -run MixedLoad ;;
@@ -44,7 +44,7 @@ run_part() {
   docker) e2e ./test/e2e/docker -run TestDocker ;;
   publish) e2e ./test/e2e/docker -run TestPublish ;;
   systemd) e2e ./test/e2e/docker -run TestSystemd ;;
-  differential | arm64 | container | kubelet | proxy) e2e "./test/e2e/$1" ;;
+  differential | arm64 | container | drills | kubelet | proxy) e2e "./test/e2e/$1" ;;
   team-tools) e2e ./test/e2e/teamtools ;;
   hosts) e2e ./test/e2e/cluster -run SeparateHosts ;;
   cluster-faults) cluster_faults ;;

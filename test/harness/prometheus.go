@@ -42,7 +42,12 @@ func RunPrometheus(t testing.TB, targets ...string) *Prometheus {
 
 // Query evaluates an expression at the present time.
 func (p *Prometheus) Query(expr string) (model.Vector, error) {
-	resp, err := http.PostForm("http://"+p.address+"/api/v1/query", url.Values{"query": {expr}})
+	return Query(p.address, url.Values{"query": {expr}})
+}
+
+// Query calls the instant query API of Prometheus or VictoriaMetrics at a host:port.
+func Query(address string, parameters url.Values) (model.Vector, error) {
+	resp, err := http.PostForm("http://"+address+"/api/v1/query", parameters)
 	if err != nil {
 		return nil, err
 	}
