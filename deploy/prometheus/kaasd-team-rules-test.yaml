@@ -178,3 +178,9 @@ tests:
               summary: metrics from c are missing
               description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
               runbook: docs/alerts.md#alerts-for-a-team
+  - name: a job that is throttled for 20 seconds, and ends
+    interval: 10s
+    input_series:
+      - {series: 'kaasd_team_application_throttled_ratio{tenant="shop",user="shop",application="job"}', values: '1 1 1 stale'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: KaasdTeamApplicationThrottled, exp_alerts: []}

@@ -4,7 +4,10 @@ groups:
   - name: kaasd-team
     rules:
       - alert: KaasdTeamApplicationThrottled
-        expr: max by (namespace, service, job, tenant, user, application) (avg_over_time(kaasd_team_application_throttled_ratio{application!="kaasd-metrics"}[1m])) > 0.5
+        # The average of a short job would stay high for a minute after its series has ended.
+        expr: |-
+          max by (namespace, service, job, tenant, user, application) (
+            avg_over_time(kaasd_team_application_throttled_ratio{application!="kaasd-metrics"}[1m]) and kaasd_team_application_throttled_ratio) > 0.5
         for: 1m
         labels: {severity: warning}
         annotations:
