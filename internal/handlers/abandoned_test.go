@@ -76,12 +76,32 @@ func TestRequestAbandonedAtTheDiskLeavesTheBacklog(t *testing.T) {
 	}
 }
 
-func TestRequestAbandonedWhileItWaitedForMemoryIsCountedSo(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-	p := r.connect(plainListener)
-	p.session.BeginWait(turns.ForMemory)()
-	p.session.Abandoned()
-	r.expectAbandoned(tenant.ForMemory, 1)
+func TestMemoryIsTheCauseOfATimeoutUnlessItsWaitWasShortAndFollowedAnother(t *testing.T) {
+	for _, tt := range []struct {
+		afterDisk bool
+		wait      time.Duration
+		want      tenant.WaitCause
+	}{
+		{false, time.Millisecond, tenant.ForMemory},
+		{true, time.Millisecond, tenant.ForDisk},
+		{true, time.Second, tenant.ForMemory},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
+			p := r.connect(plainListener)
+			if tt.afterDisk {
+				r.Backlog = &closedBacklog{turn: make(chan struct{})}
+				frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
+				mute, _ := p.session.Admit(len(frame), head(frame))
+				mute.Done()
+			}
+			end := p.session.BeginWait(turns.ForMemory)
+			time.Sleep(tt.wait)
+			end()
+			p.session.Abandoned()
+			r.expectAbandoned(tt.want, 1)
+		})
+	}
 }
 
 func TestOnlyRequestsWithAcknowledgementsOvertake(t *testing.T) {

@@ -85,6 +85,7 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 	}
 	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
 	s.turns.inBroker = &h.fetchTurns
+	s.lastWait = tenant.ForMemory // every other wait names itself, however short
 	s.activity.Since = time.Now()
 	s.conn.TLS = nil // frees several KiB per connection
 	if s.identity, err = h.identify(c); err != nil {
