@@ -58,7 +58,8 @@ func TestCorruptByteStaysWithinBudget(t *testing.T) {
 				}
 			}
 		})
-		if limit := 4 * len(b) * (budget + slack); cost > limit {
+		// The runtime allocates a little by itself, also beside an empty message.
+		if limit := 4*len(b)*(budget+slack) + slack; cost > limit {
 			t.Fatalf("allocated %d bytes, limit %d", cost, limit)
 		}
 	})
