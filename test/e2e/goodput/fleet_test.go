@@ -5,6 +5,7 @@ package goodput
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -278,13 +279,15 @@ func writeBacklog(t *testing.T, to target) {
 func (o *outcome) addStored(t *testing.T, from target, topic string) {
 	client := newClient(t, from, kgo.ConsumeTopics(topic))
 	defer client.Close() // frees its buffers before the next topic
-	ends, err := kadm.NewClient(client).ListEndOffsets(t.Context(), topic)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	harness.Must(t, err)
 	harness.Must(t, ends.Error())
 	left := int64(0)
 	ends.Each(func(end kadm.ListedOffset) { left += end.Offset })
 	for left > 0 {
-		fetches := client.PollFetches(t.Context())
+		fetches := client.PollFetches(ctx)
 		harness.Must(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if r.Offset < ends[topic][r.Partition].Offset {

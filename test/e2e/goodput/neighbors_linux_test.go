@@ -3,6 +3,7 @@
 package goodput
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -21,7 +22,7 @@ func writeSteadily(t *testing.T, to target) (stop func(from, until time.Time) []
 	client := newClient(t, to, kgo.DefaultProduceTopic("nearby"), kgo.ClientID(container.Quiet))
 	value := numberedValue(0, 500_000)
 	write := func() {
-		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil {
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil && !errors.Is(err, kgo.ErrClientClosed) {
 			t.Errorf("the nearby team's write: %v", err)
 		}
 	}
@@ -44,6 +45,8 @@ func writeSteadily(t *testing.T, to target) (stop func(from, until time.Time) []
 	})
 	end := sync.OnceFunc(func() {
 		close(stopping)
+		// A broker that is overwhelmed may never answer. That write then counts with its time so far.
+		defer time.AfterFunc(10*time.Second, client.Close).Stop()
 		writing.Wait()
 	})
 	t.Cleanup(end)
