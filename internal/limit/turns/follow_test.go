@@ -229,6 +229,33 @@ func TestProcessorsFollowTheCores(t *testing.T) {
 	})
 }
 
+func TestOneBadSampleCostsACoreOnlyBriefly(t *testing.T) {
+	follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
+		for pause := range 8 { // the sample falls into each part of the time between two probes
+			c.crowd(15*time.Second+time.Duration(pause)*maxProbeDelay/8, constantly(2))
+			got := c.crowd(2*sampleInterval, constantly(1))
+			got = append(got, c.crowd(2*maxProbeDelay, constantly(2))...)
+			windows := len(slices.DeleteFunc(got, func(n int) bool { return n > 1 }))
+			if lost := time.Duration(windows) * loadWindow; lost == 0 || lost > 2*minProbeDelay {
+				t.Errorf("got one processor for %v, want about %v", lost, minProbeDelay)
+			}
+		}
+	})
+}
+
+// On a crowded node, a probe may find a free core for a moment. That must not bring the next probe forward.
+func TestLuckyProbeKeepsTheDelay(t *testing.T) {
+	follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
+		lucky := func(threads float64) float64 { return map[bool]float64{true: 2, false: 1}[threads == 2] }
+		c.crowd(15*time.Second, lucky)
+		got := slices.Compact(c.crowd(time.Minute, lucky))
+		probes := len(slices.DeleteFunc(got, func(n int) bool { return n != 2 }))
+		if most := int(time.Minute / maxProbeDelay); probes == 0 || probes > most {
+			t.Errorf("got %d probes in a minute, want some, and at most %d", probes, most)
+		}
+	})
+}
+
 func TestTwoProcessorsStayUnlessTheyGetLittle(t *testing.T) {
 	for cores, want := range map[float64]int{0.8: 2, 0.3: 1} {
 		follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
