@@ -8,21 +8,49 @@ import (
 	"kaasd/test/harness"
 )
 
-// kafka-ts decodes a salt as UTF-8. It must log in with each password that kaasd's commands store.
-func TestKafkaTSLogsInWithStoredPasswords(t *testing.T) {
-	t.Parallel()
-	script := "root='" + harness.Root() + "' cache='" + harness.Cache() + "'\n" +
-		"client() { " + matrixCommands(t)["kafka-ts"] + ` "$@"; }
+// storedPasswords starts a broker with a password from each of kaasd's ways to store one. logIn writes a record
+// as each of those users, with the client that it is given.
+func storedPasswords(t *testing.T) string {
+	commands := matrixCommands(t)
+	return "root='" + harness.Root() + "' cache='" + harness.Cache() + "'\n" +
+		"kafka-ts() { " + commands["kafka-ts"] + ` "$@"; }` + "\n" +
+		"franz-go() { " + commands["franz-go"] + ` "$@"; }
+logIn() {
+  for user in shop shop.file shop.api; do
+    export CLIENT_PASSWORD=$(sed -n 's/.*password="\([^"]*\)".*/\1/p' $user.properties)
+    $1 produce --bootstrap-server localhost:9092 --topic orders --records 1 --user $user --mechanism SCRAM-SHA-512
+  done
+}
 echo '{version: 2, tenants: [{name: shop, namespace: true}]}' >tenants.yaml
 kaasd init --tenants-file tenants.yaml
 kaasd user add shop.file --generate --client-format java --client-address SASL_PLAINTEXT://localhost:9092 --file credentials.json
 kaasd start kaasd.yaml
 kaasd user add shop.api --generate --client-format java --command-config shop.properties
 kaasd topic create orders --command-config shop.properties
-for user in shop shop.file shop.api; do
-  export CLIENT_PASSWORD=$(sed -n 's/.*password="\([^"]*\)".*/\1/p' $user.properties)
-  echo "$user $(client produce --bootstrap-server localhost:9092 --topic orders --records 1 --user $user --mechanism SCRAM-SHA-512)"
-done
 `
-	runGuide(t, script, `(?m)^shop produced 1 `, `(?m)^shop\.file produced 1 `, `(?m)^shop\.api produced 1 `)
+}
+
+// kafka-ts decodes a salt as UTF-8. It must log in with each password that kaasd's commands store.
+func TestKafkaTSLogsInWithStoredPasswords(t *testing.T) {
+	t.Parallel()
+	runGuide(t, storedPasswords(t)+"logIn kafka-ts\n", `(?m)(^produced 1 .*\n){3}`)
+}
+
+// The release 0.11.0 stores binary salts. It must read those that are text, and its own must work afterwards.
+func TestPasswordsSurviveAReturnToBinarySalts(t *testing.T) {
+	t.Parallel()
+	script := storedPasswords(t) + "current=$BINARY\nBINARY='" + harness.Release(t, harness.Releases["0.11.0"]) + `'
+kaasd credentials validate credentials.json
+kaasd start kaasd.yaml
+grep -o '"version":"[^"]*"' broker.log
+logIn kafka-ts
+kaasd user remove shop.api --yes --command-config shop.properties
+rm shop.api.properties
+kaasd user add shop.api --generate --client-format java --command-config shop.properties
+BINARY=$current
+kaasd start kaasd.yaml
+logIn franz-go
+echo "records: $(kaasd topic consume orders --command-config shop.properties | wc -l)"
+`
+	runGuide(t, script, `"version":"0\.11\.0"\n(produced 1 .*\n){3}`, `(?m)^records: 6$`)
 }

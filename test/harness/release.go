@@ -19,7 +19,7 @@ var Releases = map[string]string{
 
 // NewestRelease is the only release that tests run outside the soak, because each takes a
 // minute or more to build.
-const NewestRelease = "0.10.0"
+const NewestRelease = "0.11.0"
 
 // OlderInSoak returns the commit of a version in the soak, and otherwise that of NewestRelease.
 func OlderInSoak(version string) string {

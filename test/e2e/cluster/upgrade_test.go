@@ -77,7 +77,7 @@ func TestUpgradeAndRollBack(t *testing.T) {
 	t.Parallel()
 	formats := map[string]newFormat{
 		"0.2.0": storedTenants, "0.3.0": storedTenants, "0.4.0": teamKeys, "0.5.0": {}, "0.6.0": {}, "0.7.0": {},
-		"0.8.0": totalRetention, "0.9.0": deadLetters, "0.10.0": {},
+		"0.8.0": totalRetention, "0.9.0": deadLetters, "0.10.0": {}, "0.11.0": {},
 	}
 	for version, format := range formats {
 		t.Run(version, func(t *testing.T) {
