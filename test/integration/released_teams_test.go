@@ -128,16 +128,22 @@ func TestReleasedKeysOfPausedFastCommits(t *testing.T) {
 
 // Since 0.6.0, these reports have the key "waiting", but only on a saturated broker.
 func TestReleasedKeysOfAWait(t *testing.T) {
-	const want = `"waiting":{"for":"disk","share":0.5}`
-	wait := turns.Waiting{For: turns.ForDisk.String(), Share: 0.5}
-	for _, value := range []any{
-		report.ClientUsage{Waiting: wait}, top.Row{Waiting: wait}, tenantadmin.Status{Waiting: wait},
-		stored.Status{Waiting: wait}, stored.ApplicationStatus{Waiting: wait},
+	for want, wait := range map[string]turns.Waiting{
+		`"waiting":{"for":"disk","share":0.5}`: {For: turns.ForDisk.String(), Share: 0.5},
+		// Since 0.11.0.
+		`"waiting":{"for":"cpu","share":0.5,"cpu_limit_cores":0.25}`: {For: turns.ForCPU.String(), Share: 0.5, CPULimit: 0.25},
+		// Since 0.12.0.
+		`"waiting":{"for":"memory","share":0.5}`: {For: turns.ForMemory.String(), Share: 0.5},
 	} {
-		got, err := json.Marshal(value)
-		noErrors(t, err)
-		if !strings.Contains(string(got), want) {
-			t.Errorf("%T: got %s, want it to contain %s", value, got, want)
+		for _, value := range []any{
+			report.ClientUsage{Waiting: wait}, top.Row{Waiting: wait}, tenantadmin.Status{Waiting: wait},
+			stored.Status{Waiting: wait}, stored.ApplicationStatus{Waiting: wait},
+		} {
+			got, err := json.Marshal(value)
+			noErrors(t, err)
+			if !strings.Contains(string(got), want) {
+				t.Errorf("%T: got %s, want it to contain %s", value, got, want)
+			}
 		}
 	}
 }
