@@ -21,6 +21,10 @@ import (
 
 // bystander measures what a quiet tenant waits while others, without a limit, saturate the CPU.
 // Their batches have 200 small records. Without TLS, each tenant is a client ID.
+//
+// A host that limits a virtual machine's CPU time may count the work of its disk too. Once the broker and the
+// clients use all cores, each write to the disk then pauses the whole machine, and those pauses are the p99.
+// The column "Stolen %" shows that. A loop device over a file in tmpfs, named by TMPDIR, avoids it.
 type bystander struct {
 	name     string
 	busy     []int // connections of each busy tenant, with five requests in flight
@@ -124,11 +128,14 @@ func (w bystander) round(b *testing.B, env *environment, t *target) (s sample) {
 		sent[i].Store(0)
 	}
 	start, compiled := time.Now(), t.compilerTime(b)
+	var steal harness.StealMeter
+	steal.Take()
 	var waits []time.Duration
 	for offset := int64(1); time.Since(start) < *length; offset++ {
 		waits = append(waits, w.sendOne(b, t.topic, quiet[0], quiet[1], quietFrames[0], offset))
 	}
 	stopped.Store(true)
+	s.stolen = steal.Take()
 	s.elapsed = time.Since(start)
 	s.compiler = t.compilerTime(b) - compiled
 	check(b, g.Wait())
@@ -186,14 +193,15 @@ func bystanderTable(results []workloadResult) string {
 		}
 		return 100 * float64(s.requests[0]) / float64(s.requests[0]+s.requests[1])
 	}
+	stolen := func(s sample) float64 { return float64(s.stolen) }
 	var rows [][]string
 	for _, w := range results {
 		label := w.name
 		for _, br := range w.brokers {
 			rows = append(rows, []string{label, br.name, w.cell(br.name, sample.p50Millis), w.cell(br.name, sample.p99Millis),
-				w.cell(br.name, perSecond), number(w.median(br.name, ofFirst))})
+				w.cell(br.name, perSecond), number(w.median(br.name, ofFirst)), fmt.Sprint(w.median(br.name, stolen))})
 			label = ""
 		}
 	}
-	return table(rows, "Workload", "Broker", "p50 ms", "p99 ms", "Busy requests/s", "% for 4 connections")
+	return table(rows, "Workload", "Broker", "p50 ms", "p99 ms", "Busy requests/s", "% for 4 connections", "Stolen %")
 }

@@ -29,6 +29,7 @@ type sample struct {
 	compiler time.Duration // CPU time of the JIT compiler
 	clients  time.Duration // CPU time of the clients; only of the shared broker
 	requests [2]int64      // of each busy tenant; only of a bystander
+	stolen   int           // percent of the cores' time that a virtual machine's host has taken; only of a bystander
 }
 
 func p99(latencies []time.Duration) time.Duration {

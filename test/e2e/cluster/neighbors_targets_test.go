@@ -3,8 +3,6 @@
 package cluster
 
 import (
-	"fmt"
-	"os"
 	"slices"
 	"time"
 )
@@ -23,21 +21,6 @@ const maxStolenPercent = 20
 type quietPeriod struct {
 	p99       time.Duration
 	disturbed bool // by the host
-}
-
-// stealMeter measures the CPU time that the host of a virtual machine gives to others.
-type stealMeter struct{ stolen, total int }
-
-// take returns the percent of all cores' time since the last call, or 0 if the system does not report it.
-func (m *stealMeter) take() int {
-	text, _ := os.ReadFile("/proc/stat") // Sscanf fails without it
-	var user, nice, system, idle, wait, irq, softIRQ, stolen int
-	if _, err := fmt.Sscanf(string(text), "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &wait, &irq, &softIRQ, &stolen); err != nil {
-		return 0
-	}
-	before := *m
-	*m = stealMeter{stolen, user + nice + system + idle + wait + irq + softIRQ + stolen}
-	return 100 * (m.stolen - before.stolen) / max(m.total-before.total, 1)
 }
 
 func (r *neighborsRun) checkTargets(periods []quietPeriod, reads []time.Duration) {

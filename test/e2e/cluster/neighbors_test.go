@@ -379,8 +379,8 @@ func (r *neighborsRun) readBesideReplay() (reads []time.Duration) {
 // watchPeriods logs each period when its records are acknowledged.
 func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProducer) (periods []quietPeriod) {
 	ctx := r.t.Context()
-	var steal stealMeter
-	steal.take()
+	var steal harness.StealMeter
+	steal.Take()
 	var stolenBefore int
 	for i := range int(r.length / r.period) {
 		end := time.Duration(i+1) * r.period
@@ -389,7 +389,7 @@ func (r *neighborsRun) watchPeriods(start time.Time, quiet, steady *pacedProduce
 		case <-ctx.Done():
 			return nil
 		}
-		stolen := steal.take()
+		stolen := steal.Take()
 		activity := r.describeActivity()
 		q, err := quiet.await(ctx, i)
 		if err != nil {
