@@ -43,5 +43,5 @@
 //
 // A backlog can be too much for any broker. So a fleet that loses records, or stores over 3% twice, also runs on
 // 0.10.0, on 0.11.0 and on Kafka with the same memory. It fails if one of them does clearly better, or if the
-// manual's rules do not predict its timeouts.
+// manual's rules do not predict its timeouts. If one of those no longer answers afterwards, all records count as missing there.
 package goodput

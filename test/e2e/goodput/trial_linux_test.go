@@ -75,6 +75,7 @@ type result struct {
 	took            time.Duration
 	quietP99        time.Duration
 	peak, memory    int64 // in bytes, of the broker and its sockets, and its memory.limit
+	unanswered      error // why the broker did not answer afterwards
 }
 
 func (x trial) run(t *testing.T, binary string) result {
@@ -111,14 +112,29 @@ func (x trial) run(t *testing.T, binary string) result {
 	latencies := stopQuiet(o.start.Add(-time.Second), o.start.Add(o.took))
 	stopFast()
 	stopWatching()
-	o.addStored(t, to, f.name())
+	// A fleet can overwhelm a broker for good. Its records then count as missing, because no consumer gets them.
+	unanswered := ping(t, to)
+	if unanswered == nil {
+		o.addStored(t, to, f.name())
+	}
 
 	r := result{fleet: f, missing: o.missing(f.records()), copies: o.copies, took: o.took, peak: <-peak, memory: x.memory << 20}
+	r.unanswered = unanswered
 	r.quietP99 = latencies[len(latencies)*99/100]
 	t.Logf("%s: %d x %d records need %.0f s: %.0f s, %d missing, %d copies of %d; quiet p99 %v; peak %d MiB; %d errors %.100q",
 		t.Name(), x.size, x.backlog, x.needed().Seconds(), r.took.Seconds(), r.missing, r.copies, f.records(),
 		r.quietP99.Round(time.Millisecond), r.peak>>20, len(o.errors), o.errors[:min(len(o.errors), 1)])
+	if unanswered != nil {
+		t.Logf("%s no longer answers: %v", t.Name(), unanswered)
+	}
 	return r
+}
+
+func ping(t *testing.T, to target) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	_, err := kadm.NewClient(newClient(t, to)).ListTopics(ctx)
+	return err
 }
 
 // start runs the broker with the fleet's listener, limit and link.
@@ -199,6 +215,9 @@ func watchMemory(ctx context.Context, to target) (peak int64) {
 // checkBroker checks what must hold even if the fleet times out.
 func (r result) checkBroker(t *testing.T) {
 	t.Helper()
+	if r.unanswered != nil {
+		t.Error("the broker must answer after the fleet has gone")
+	}
 	if r.peak == 0 || r.peak > r.memory {
 		t.Errorf("the broker and its sockets held %d MiB, want some, and at most %d", r.peak>>20, r.memory>>20)
 	}

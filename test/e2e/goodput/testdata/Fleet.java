@@ -20,6 +20,7 @@ public final class Fleet {
     private static final int NUMBER_BYTES = 8;
 
     public static void main(String[] args) throws IOException, InterruptedException {
+        Thread.setDefaultUncaughtExceptionHandler((thread, error) -> System.out.println("error " + error));
         String topic = args[2];
         String user = args[3];
         Properties settings = connection(args[1], user, args[5]);
