@@ -24,10 +24,7 @@ const (
 	// Cloud volumes count up to 256 KiB as one operation, so a smaller step would waste their limit.
 	// A larger one lengthens the shortest queue, of minDepth steps, which is 26 ms at 20 MB/s.
 	minStep = 256 << 10
-	// Steps exceed usualMaxStep only at maxDepth. The kernel needs about 0.2 ms of CPU to start one of that size,
-	// and no request runs on that core meanwhile. With 4 MiB, a quiet tenant's p99 on a busy core doubles.
-	usualMaxStep = 1 << 20
-	// maxStep matters only above about 13 GB/s, or on a distant disk. Larger steps there make turns coarser,
+	// maxStep matters only above about 1.6 GB/s, or on a distant disk. Larger steps there make turns coarser,
 	// and let logs collect more before an early write. Smaller ones take more calls. The value is a guess.
 	maxStep = 4 << 20
 
@@ -266,9 +263,7 @@ func (d *Disk) applySample() {
 	queue := d.speed.Rate * target.Seconds()
 	d.speed.Queue = int64(math.Ceil(queue))
 	filled := float64(s.bytes/s.steps) / float64(d.speed.Step) // below 1 if files have less than a step
-	fillsQueue := d.speed.Queue/maxDepth + minStep             // at maxDepth, also if it is rounded down
-	step := max(min(int64(queue)/usualDepth, usualMaxStep), fillsQueue)
-	d.speed.Step = min(step/minStep*minStep, maxStep)
+	d.speed.Step = min(max(int64(queue)/usualDepth/minStep*minStep, minStep), maxStep)
 	depth := math.Ceil(queue / (filled * float64(d.speed.Step)))
 	d.speed.Depth = int(min(max(depth, minDepth), maxDepth))
 

@@ -83,32 +83,3 @@ func TestSamplesAreShortUntilTheRateFirstFalls(t *testing.T) {
 		}
 	})
 }
-
-// Each step keeps a core from the requests while it starts, so a fast disk gets more steps before larger ones.
-func TestStepsStaySmallWhileEnoughOfThemFillTheQueue(t *testing.T) {
-	for _, tc := range []struct {
-		rate    float64
-		latency time.Duration
-		step    int64
-	}{
-		{20e6, 0, minStep},
-		{1600e6, 0, usualMaxStep},
-		{3000e6, 0, usualMaxStep},
-		{125e6, 40 * time.Millisecond, usualMaxStep},
-		{1000e6, 20 * time.Millisecond, 3 << 19},
-		{13e9, 0, maxStep},
-	} {
-		d := NewDisk()
-		d.speed.Rate = tc.rate
-		d.latencies = []time.Duration{tc.latency}
-		for range 2 { // the second has steps of the size that the first has chosen
-			bytes := 100 * d.speed.Step
-			busy := time.Duration(float64(bytes) / tc.rate * float64(time.Second))
-			d.sample = diskSample{busy: busy, steps: 100, bytes: bytes, byTenant: map[Tenant]int64{Own("a"): bytes}}
-			d.applySample()
-		}
-		if got := d.Speed(); got.Step != tc.step || got.Step*int64(got.Depth) < got.Queue {
-			t.Errorf("%g bytes/s, %v away: got %+v, want steps of %d that fill the queue", tc.rate, tc.latency, got, tc.step)
-		}
-	}
-}

@@ -2,7 +2,6 @@ package segment
 
 import (
 	"fmt"
-	"math"
 	"path"
 	"sync"
 	"time"
@@ -13,15 +12,6 @@ const (
 	// With more, each flush stops the disk for longer. With less, the fixed cost of a flush lowers the throughput.
 	cachedTime    = 60 * time.Millisecond
 	minFlushBytes = 8 << 20
-
-	// Flushes are also at least fixedCostsApart times their fixed cost apart. With less, slow flushes take more of
-	// the disk's time. With more, a disk that has those and a cache stops for longer.
-	fixedCostsApart = 30
-	// That cost is the quickest of timedFlushes in a row. The steps in progress end during the first two.
-	timedFlushes = 4
-	// It counts for fixedCostTTL. With more, one that has met a stall leaves the cache to the periodic syncs for
-	// longer. With less, the timed flushes lower the throughput. The value is a guess.
-	fixedCostTTL = time.Minute
 
 	// Writes that need more than flushWindow for that amount are left to the periodic syncs, so a quiet broker
 	// makes no further flushes.
@@ -44,19 +34,12 @@ type writeCache struct {
 	since  time.Time // the first of those writes
 	rate   float64   // bytes per second of the last flush and its writes
 	failed *failure  // the last flush that failed
-
-	// The time of a flush with nothing to write. Changing these takes both locks.
-	fixedCost time.Duration
-	timedAt   time.Time
 }
-
-func (c *writeCache) knowsFixedCost() bool { return time.Since(c.timedAt) < fixedCostTTL }
 
 // isFull reports whether a flush is due. The rate of Store.turns would not do: between two flushes it
 // is that of the cache, so it would postpone the flush that corrects it. The caller holds mu.
 func (c *writeCache) isFull() bool {
-	tooSoon := c.knowsFixedCost() && time.Since(c.since) < fixedCostsApart*c.fixedCost
-	return !tooSoon && c.bytes >= max(int64(c.rate*cachedTime.Seconds()), minFlushBytes)
+	return c.bytes >= max(int64(c.rate*cachedTime.Seconds()), minFlushBytes)
 }
 
 // add counts written bytes, and reports whether the cache is full.
@@ -93,49 +76,20 @@ func (c *writeCache) flushIfFull(written int64, flush func() error) error {
 	}
 	c.flushing.Lock()
 	defer c.flushing.Unlock()
-	if !c.knowsFixedCost() {
-		if err := c.timeFixedCost(flush); err != nil {
-			return c.fail(err)
-		}
-	}
 	bytes, since := c.take()
 	if bytes == 0 { // another step has flushed them meanwhile
 		return nil
 	}
-	if err := flush(); err != nil {
-		return c.fail(err)
-	}
+	err := flush()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The floor lets the amount at most double, so that one burst into the cache changes little.
 	c.rate = float64(bytes) / max(time.Since(since), cachedTime/2).Seconds()
-	return nil
-}
-
-// timeFixedCost flushes an empty cache, because the time of a usual flush grows with what is cached. The caller
-// holds flushing. The cache still counts as full, so each step that ends waits for that lock, and none follows it.
-func (c *writeCache) timeFixedCost(flush func() error) error {
-	quickest := time.Duration(math.MaxInt64)
-	for range timedFlushes {
-		start := time.Now()
-		if err := flush(); err != nil {
-			return err
-		}
-		quickest = min(quickest, time.Since(start))
+	if err != nil {
+		c.failed = &failure{fmt.Errorf("flush the disk's cache: %w", err)}
+		return c.failed.err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.fixedCost = quickest
-	c.timedAt = time.Now()
 	return nil
-}
-
-// fail notes the error of a flush. The caller holds flushing.
-func (c *writeCache) fail(err error) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.failed = &failure{fmt.Errorf("flush the disk's cache: %w", err)}
-	return c.failed.err
 }
 
 func (c *writeCache) lastFailure() *failure {

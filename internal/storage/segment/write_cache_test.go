@@ -48,60 +48,6 @@ func TestProducerThatOutrunsACachingDiskIsSlowedEvenly(t *testing.T) {
 	}
 }
 
-func TestSlowFlushesTakeLittleOfTheDisk(t *testing.T) {
-	for _, cost := range []time.Duration{3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond} {
-		onSlowDisk(t, 100e6, 0, func(d *slowStore) {
-			d.slow.change(func() { d.slow.perFlush = cost })
-			busy := d.busy("busy", 1, 300e6)
-			time.Sleep(4 * time.Second)
-			forSyncs := cost.Seconds() // one each second
-			d.between("use of the disk", d.watch(5*time.Second, busy)/100e6, 0.94-forSyncs, 1.05)
-		})
-	}
-}
-
-func TestStallPostponesTheFlushesOnlyForAWhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := writeCache{flushing: make(orderedMutex, 1)}
-		flushesIn := func(length, cost time.Duration) (flushes int) {
-			for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-				_ = c.flushIfFull(1<<20, func() error {
-					flushes++
-					time.Sleep(cost)
-					return nil
-				})
-			}
-			return flushes
-		}
-		flushesIn(time.Second, 200*time.Millisecond)
-		if got := flushesIn(10*time.Second, 0); got != 0 {
-			t.Errorf("got %d flushes, want none while they seem to take 200 ms", got)
-		}
-		flushesIn(fixedCostTTL, 0)
-		if got := flushesIn(time.Second, 0); got < 10 {
-			t.Errorf("got %d flushes for 100 MiB, want about one for each 8 MiB", got)
-		}
-	})
-}
-
-func TestErrorOfEachFlushIsPassedOn(t *testing.T) {
-	for failing := range timedFlushes + 1 {
-		synctest.Test(t, func(t *testing.T) {
-			c := writeCache{flushing: make(orderedMutex, 1)}
-			var file cacheUse
-			file.begin(&c)
-			flushes := 0
-			err := c.flushIfFull(minFlushBytes, func() error {
-				flushes++
-				return map[int]error{failing + 1: errInjected}[flushes]
-			})
-			if synced := file.end(); !errors.Is(err, errInjected) || !errors.Is(synced, errInjected) {
-				t.Errorf("flush %d: got %v, and %v from another file's sync, want its error from both", failing+1, err, synced)
-			}
-		})
-	}
-}
-
 func TestDurableWriteFindsTheCacheShort(t *testing.T) {
 	onSlowDisk(t, 400e6, 0, func(d *slowStore) {
 		d.slow.change(func() { d.slow.deferred = 0.5 })
