@@ -2,6 +2,7 @@ package turns
 
 import (
 	"math"
+	"math/rand/v2"
 	"runtime"
 	"slices"
 	"sync"
@@ -254,6 +255,26 @@ func TestLuckyProbeKeepsTheDelay(t *testing.T) {
 			t.Errorf("got %d probes in a minute, want some, and at most %d", probes, most)
 		}
 	})
+}
+
+func TestVaryingCoresBringFewMoreProbes(t *testing.T) {
+	const length = 10 * time.Minute
+	for _, cores := range []float64{1, 1.5, 2, 2.25, 2.5, 4, 6} {
+		random := rand.New(rand.NewPCG(1, 2))
+		var g governor
+		n, probes := 32, 0
+		for at := time.Duration(0); at < length; at += sampleInterval {
+			running := min(float64(n), cores*(0.85+0.3*random.Float64()))
+			next := min(g.next(n, demand{running, float64(n) - running}, time.Unix(0, 0).Add(at)), 32)
+			if next > n {
+				probes++
+			}
+			n = next
+		}
+		if most := int(length/maxProbeDelay) * 3 / 2; probes == 0 || probes > most {
+			t.Errorf("on about %g cores: got %d probes, want some, and at most %d", cores, probes, most)
+		}
+	}
 }
 
 func TestTwoProcessorsStayUnlessTheyGetLittle(t *testing.T) {
