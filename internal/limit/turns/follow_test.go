@@ -230,11 +230,11 @@ func TestProcessorsFollowTheCores(t *testing.T) {
 	})
 }
 
-func TestOneBadSampleCostsACoreOnlyBriefly(t *testing.T) {
+func TestShortCrowdCostsACoreOnlyBriefly(t *testing.T) {
 	follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
-		for pause := range 8 { // the sample falls into each part of the time between two probes
+		for pause := range 8 { // the crowd falls into each part of the time between two probes
 			c.crowd(15*time.Second+time.Duration(pause)*maxProbeDelay/8, constantly(2))
-			got := c.crowd(2*sampleInterval, constantly(1))
+			got := c.crowd(4*sampleInterval, constantly(1))
 			got = append(got, c.crowd(2*maxProbeDelay, constantly(2))...)
 			windows := len(slices.DeleteFunc(got, func(n int) bool { return n > 1 }))
 			if lost := time.Duration(windows) * loadWindow; lost == 0 || lost > 2*minProbeDelay {
@@ -244,17 +244,17 @@ func TestOneBadSampleCostsACoreOnlyBriefly(t *testing.T) {
 	})
 }
 
-// On a crowded node, a probe may find a free core for a moment. That must not bring the next probe forward.
-func TestLuckyProbeKeepsTheDelay(t *testing.T) {
-	follow(t, process.Limit{}, func(t *testing.T, c *followedCPU) {
-		lucky := func(threads float64) float64 { return map[bool]float64{true: 2, false: 1}[threads == 2] }
-		c.crowd(15*time.Second, lucky)
-		got := slices.Compact(c.crowd(time.Minute, lucky))
-		probes := len(slices.DeleteFunc(got, func(n int) bool { return n != 2 }))
-		if most := int(time.Minute / maxProbeDelay); probes == 0 || probes > most {
-			t.Errorf("got %d probes in a minute, want some, and at most %d", probes, most)
+func TestSingleBadSamplesCostNoCore(t *testing.T) {
+	var g governor
+	now := time.Unix(0, 0)
+	n := g.next(8, demand{1.5, 5}, now)
+	for i := range 100 {
+		now = now.Add(sampleInterval)
+		running := map[bool]float64{true: 1.2, false: 1.45}[i%10 == 9]
+		if n = g.next(n, demand{running, 2 - running}, now); n != 2 {
+			t.Fatalf("got %d processors after sample %d, want 2", n, i)
 		}
-	})
+	}
 }
 
 func TestVaryingCoresBringFewMoreProbes(t *testing.T) {
