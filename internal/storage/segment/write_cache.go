@@ -24,6 +24,9 @@ const (
 // cache, and so does every other write. So the step that fills the cache flushes it, and the speed that
 // Store.turns measures includes that time. On a disk without a cache, the kernel skips the flush.
 //
+// A disk with slow flushes pays for them even if it has no cache. Flushing such a disk less often is not safe,
+// because it may have one: Store.turns then measures the cache, and acknowledged records stay unsynced for seconds.
+//
 // A flush makes nothing durable, because it commits no file's size. But one that fails may have lost what
 // was cached of any file, and the file's own fsync need not fail again. cacheUse passes that error on.
 type writeCache struct {

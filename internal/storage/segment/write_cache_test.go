@@ -48,6 +48,22 @@ func TestProducerThatOutrunsACachingDiskIsSlowedEvenly(t *testing.T) {
 	}
 }
 
+func TestSlowFlushesLeaveNoMoreUnsynced(t *testing.T) {
+	for _, cost := range []time.Duration{3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond} {
+		onSlowDisk(t, 100e6, 0, func(d *slowStore) {
+			d.slow.change(func() {
+				d.slow.deferred = 0.9
+				d.slow.perFlush = cost
+			})
+			busy := d.busy("busy", 1, 300e6)
+			time.Sleep(4 * time.Second)
+			d.watch(5*time.Second, busy)
+			d.atMost("the longest request", time.Duration(busy.ack.Load()), 700*time.Millisecond)
+			d.atMost("the longest wait for a sync", max(d.slow.longestUnsynced(), d.backlog.Age()), 3*time.Second)
+		})
+	}
+}
+
 func TestDurableWriteFindsTheCacheShort(t *testing.T) {
 	onSlowDisk(t, 400e6, 0, func(d *slowStore) {
 		d.slow.change(func() { d.slow.deferred = 0.5 })
