@@ -96,7 +96,7 @@ func (s *slab[T]) next() *T {
 	return value
 }
 
-// newTable returns a table with room for a number of label sets.
+// newTable returns a table that is sized for a number of label sets.
 func newTable(sets int) *Table {
 	return &Table{families: map[*Desc]*family{}, sets: make(map[labelKey]*labelSet, sets), pairs: map[[2]string]*dto.LabelPair{}}
 }
