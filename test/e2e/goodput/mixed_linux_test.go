@@ -52,7 +52,7 @@ pools:
 //	queue      see startQueue; an export of 32 MB throttles its tenant every two minutes
 //
 // The broker is stopped after a third of the time, and killed after two thirds. The fleets run in another pod with
-// the broker's CPU request, so they cannot starve it.
+// the broker's CPU request, so they cannot starve it. Prometheus evaluates the shipped alerts all the while.
 func TestMixedLoad(t *testing.T) {
 	soak.Only(t)
 	var before, got *mixedResult
@@ -64,6 +64,7 @@ func TestMixedLoad(t *testing.T) {
 		if got.Kills > 0 || got.PeakHeld > chartMemory {
 			t.Errorf("got %d kills and a peak of %d MiB, want the broker within its limit", got.Kills, got.PeakHeld>>20)
 		}
+		got.wantOnlyExplainedAlerts(t)
 	})
 	if before != nil && got != nil {
 		got.wantNoWorseThan(t, before)
@@ -129,6 +130,7 @@ func runMixed(t *testing.T, binary string) *mixedResult {
 	to := target{plain: b.Address, login: harness.FreeAddress(), from: inPod(node.Add(container.Options{Shares: chartShares}))}
 	addListener(b, "SASL_PLAINTEXT", to.login)
 	b.Run(t)
+	prometheus := harness.RunPrometheus(t, b.HTTP)
 
 	servers := []string{b.Address}
 	for _, f := range fleets {
@@ -145,6 +147,7 @@ func runMixed(t *testing.T, binary string) *mixedResult {
 	q.stopSubmitting()
 	outcomes := wait()
 	result.Stats = c.Stats()
+	result.addAlerts(t, prometheus)
 
 	for _, client := range quiet {
 		result.addService(t, client, numbered.Stored(t, servers, client.Topic))

@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/common/model"
+
 	"kaasd/test/e2e/numbered"
+	"kaasd/test/harness"
 	"kaasd/test/harness/container"
 )
 
@@ -18,6 +21,7 @@ type mixedResult struct {
 	restarts    []time.Time
 	busyBatches float64
 	rows        []*row
+	alerts      model.Vector // those that have fired
 }
 
 // row is the result of one kind of client.
@@ -81,6 +85,31 @@ func (r *mixedResult) addService(t *testing.T, client *numbered.Client, stored m
 		copies: len(stored) - len(distinct), waits: report.Latencies(r.isSteady),
 	})
 	t.Logf("the longest wait of %s, restarts included, was %v", client.Library, report.Longest(r.start))
+}
+
+// explainedAlerts has the alerts that the mixed load may raise, and why each is right.
+var explainedAlerts = map[model.LabelValue]string{
+	"KaasdSharedLimitThrottling": "the tenant throttled is at its limit for most of the time",
+}
+
+func (r *mixedResult) addAlerts(t *testing.T, prometheus *harness.Prometheus) {
+	up, err := prometheus.Query(`max_over_time(kaasd_ready[1d]) == 1`)
+	if err != nil || len(up) == 0 {
+		t.Fatalf("Prometheus has not scraped the broker: %v", err)
+	}
+	r.alerts, err = prometheus.Query(`max_over_time(ALERTS{alertstate="firing"}[1d])`)
+	harness.Must(t, err)
+	for _, alert := range r.alerts {
+		t.Logf("%v has fired", alert.Metric)
+	}
+}
+
+func (r *mixedResult) wantOnlyExplainedAlerts(t *testing.T) {
+	for _, alert := range r.alerts {
+		if explainedAlerts[alert.Metric["alertname"]] == "" {
+			t.Errorf("got %v, want no such alert from this load", alert.Metric)
+		}
+	}
 }
 
 func (r *mixedResult) log(t *testing.T) {
