@@ -45,6 +45,13 @@ func flows(limit float64, selector string) symptoms {
 	return symptoms{{selector, func(_, rate float64) bool { return rate > limit }, func(_, _ float64) bool { return false }}}
 }
 
+// followsClock is a timestamp that both scrapes have, and that has moved between them. A recording would hold
+// one that only the second scrape has at its first value.
+func followsClock(selector string) symptoms {
+	shows := func(_, rate float64) bool { return rate > 0 && rate < 10 }
+	return symptoms{{selector, shows, func(_, rate float64) bool { return rate > 0 }}}
+}
+
 func (s symptoms) and(others ...symptoms) symptoms { return slices.Concat(s, slices.Concat(others...)) }
 
 func selects(selector, series string) bool {

@@ -15,7 +15,7 @@ import (
 
 const abandoned = "kaasd_tenant_abandoned_requests_total"
 
-var teamIsThrottled = above(0.5, `kaasd_team_application_throttled_ratio application="checkout"`)
+var teamIsThrottled = above(0.5, `kaasd_team_application_throttled_ratio application="checkout"`).and(followsClock(lastThrottled))
 
 var tenantIncidents = []incident{
 	{
