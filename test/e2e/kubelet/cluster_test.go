@@ -41,7 +41,7 @@ func TestBundledEtcd(t *testing.T) {
 	s.step("rolling restart", func() { s.restartBrokers(load) })
 	s.step("killed brokers", func() { s.killBrokers(load) })
 	s.step("deleted pods", func() {
-		s.Run("kubectl -n kafka delete pod kaasd-0 kaasd-etcd-2")
+		s.deletePods("kaasd-0", "kaasd-etcd-2")
 		load.awaitProgress("the deletion of two pods")
 		s.awaitEtcd()
 		s.awaitBrokers()
@@ -95,6 +95,17 @@ func (s *site) useCluster() {
 // ids lists the names and UIDs of resources, which tell whether one has been created again.
 func (s *site) ids(resources string) string {
 	return s.Run("kubectl -n kafka get " + resources + " --no-headers -o custom-columns=:.metadata.name,:.metadata.uid")
+}
+
+// deletePods deletes pods at once, and waits until they have gone. kubectl 1.34 can wait forever
+// if a StatefulSet replaces one of several (kubernetes/kubernetes#135562).
+func (s *site) deletePods(names ...string) {
+	s.t.Helper()
+	pods := strings.Join(names, " ")
+	list := "kubectl -n kafka get pod " + pods + " --ignore-not-found --no-headers -o custom-columns=:.metadata.uid"
+	old := strings.Fields(s.Run(list))
+	s.Run("kubectl -n kafka delete --wait=false pod " + pods)
+	s.Await("now=$(" + list + `); ! echo "$now" | grep -E '` + strings.Join(old, "|") + "'")
 }
 
 // shape describes what a procedure must keep: the Services and the number of brokers.

@@ -32,7 +32,7 @@ func (s *site) expectOnlyCertificates() {
 func (s *site) loseVolumes(members ...string) {
 	s.t.Helper()
 	s.Run("kubectl -n kafka delete --wait=false pvc data-" + strings.Join(members, " data-"))
-	s.Run("kubectl -n kafka delete pod " + strings.Join(members, " "))
+	s.deletePods(members...)
 	for _, member := range members {
 		s.awaitRefusal(member)
 	}
