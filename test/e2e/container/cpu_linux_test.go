@@ -58,8 +58,9 @@ func TestQuietTenantIsNotPausedUnderCPULimit(t *testing.T) {
 			t.Run(fmt.Sprint(load.name, "/", d), func(t *testing.T) {
 				before := load.run(t, "0.10.0", released, d)
 				got := load.run(t, "current", harness.Binary(t), d)
-				if got.quiet.Wait(0.9) > before.quiet.Wait(0.9)/4 {
-					t.Errorf("got %v, want a quarter of the quiet p90 of 0.10.0: %v", got, before)
+				// On two cores, the clients may not drive 0.10.0 to a limit of one. It is then not paused either.
+				if got.quiet.Wait(0.9) > max(before.quiet.Wait(0.9)/4, time.Millisecond) {
+					t.Errorf("got %v, want 1 ms, or a quarter of the quiet p90 of 0.10.0: %v", got, before)
 				}
 				// The rates of two runs vary too much for a bound.
 				if got.cores < 0.75*load.options.Cores {
