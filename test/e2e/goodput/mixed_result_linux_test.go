@@ -87,9 +87,12 @@ func (r *mixedResult) addService(t *testing.T, client *numbered.Client, stored m
 	t.Logf("the longest wait of %s, restarts included, was %v", client.Library, report.Longest(r.start))
 }
 
-// explainedAlerts has the alerts that the mixed load may raise, and why each is right.
-var explainedAlerts = map[model.LabelValue]string{
-	"KaasdSharedLimitThrottling": "the tenant throttled is at its limit for most of the time",
+// explainedAlerts has the labels of the alerts that the mixed load may raise. Both are about the tenant "throttled".
+var explainedAlerts = []model.LabelSet{
+	// It is at its limit for 92 s of every two minutes.
+	{"alertname": "KaasdSharedLimitThrottling", "scope": "pool", "name": "throttled"},
+	// Its requests wait longer than the 10 s that kafka-go allows, and get through on a retry.
+	{"alertname": "KaasdProducersTimingOut", "pool": "throttled", "waited_for": "tenant"},
 }
 
 func (r *mixedResult) addAlerts(t *testing.T, prometheus *harness.Prometheus) {
@@ -106,7 +109,9 @@ func (r *mixedResult) addAlerts(t *testing.T, prometheus *harness.Prometheus) {
 
 func (r *mixedResult) wantOnlyExplainedAlerts(t *testing.T) {
 	for _, alert := range r.alerts {
-		if explainedAlerts[alert.Metric["alertname"]] == "" {
+		labels := model.LabelSet(alert.Metric)
+		explains := func(some model.LabelSet) bool { return labels.Merge(some).Equal(labels) }
+		if !slices.ContainsFunc(explainedAlerts, explains) {
 			t.Errorf("got %v, want no such alert from this load", alert.Metric)
 		}
 	}
