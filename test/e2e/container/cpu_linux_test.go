@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -63,8 +64,12 @@ func TestQuietTenantIsNotPausedUnderCPULimit(t *testing.T) {
 					t.Errorf("got %v, want 1 ms, or a quarter of the quiet p90 of 0.10.0: %v", got, before)
 				}
 				// The rates of two runs vary too much for a bound.
-				if got.cores < 0.75*load.options.Cores {
-					t.Errorf("got %v, want most of %g cores used", got, load.options.Cores)
+				want := 0.75 * load.options.Cores
+				if d == "tls" && load.options.Cores+1 >= float64(runtime.NumCPU()) {
+					want *= 0.75 // the broker waits behind the clients' encryption for up to a third of the time
+				}
+				if got.cores < want {
+					t.Errorf("got %v, want at least %.2f of %g cores used", got, want, load.options.Cores)
 				}
 			})
 		}
