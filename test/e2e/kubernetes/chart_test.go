@@ -162,8 +162,7 @@ func (c *cluster) testFullValues(t *testing.T) {
 	var rule struct{ Spec any }
 	var want any
 	must(t, c.get(r.path("monitoring.coreos.com/v1", "prometheusrules/kaasd"), &rule))
-	ownTargets := fmt.Sprintf(`absent(up{job="kaasd", namespace=%q, service="kaasd-headless"})`, r.namespace)
-	rules := strings.Replace(string(readFile(t, deployDir+"/prometheus/kaasd-rules.yaml")), `absent(up{job="kaasd"})`, ownTargets, 1)
+	rules := withOwnTargets(string(readFile(t, deployDir+"/prometheus/kaasd-rules.yaml")), r.namespace)
 	must(t, yaml.Unmarshal([]byte(rules), &want))
 	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(rule.Spec)); diff != "" {
 		t.Errorf("rules (-want +got):\n%s", diff)

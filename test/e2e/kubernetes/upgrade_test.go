@@ -63,7 +63,7 @@ func (c *cluster) testExistingReleases(t *testing.T) {
 			must(t, err)
 			return string(out)
 		}
-		want := parseResources(t, render(released))
+		want := parseResources(t, withOwnTargets(render(released), "default"))
 		for _, current := range []string{chart, reused} {
 			got := parseResources(t, checksum.ReplaceAllString(render(current), ""))
 			if diff := cmp.Diff(want, got); diff != "" {
@@ -71,6 +71,12 @@ func (c *cluster) testExistingReleases(t *testing.T) {
 			}
 		}
 	}
+}
+
+// withOwnTargets narrows KaasdDown to the targets of one release, as the chart does with a ServiceMonitor.
+func withOwnTargets(rules, namespace string) string {
+	own := fmt.Sprintf(`absent(up{job="kaasd", namespace=%q, service="kaasd-headless"})`, namespace)
+	return strings.Replace(rules, `absent(up{job="kaasd"})`, own, 1)
 }
 
 // parseResources returns what the API server gets from a manifest, which excludes its comments.
