@@ -76,7 +76,8 @@ func TestDevicesAfterADistantFleet(t *testing.T) {
 	}
 	far := link.New(t, link.Options{RoundTrip: 80 * time.Millisecond})
 	f, earlier := devices("kafka-go"), producers("earlier", "none")
-	to := runSingleNode(t, across(far), []fleet{f, earlier})
+	// The devices need all of this, by the rule in docs/proxies.md, so the earlier fleet must give up its buffers.
+	to := runSingleNode(t, across(far), []fleet{f, earlier}, "--memory-limit=550MiB")
 	leaveDistantFleet(t, to, far, earlier)
 	checkStoredOnce(t, to, f)
 }
