@@ -29,6 +29,10 @@ func checkStoredOnce(t *testing.T, to target, f fleet) {
 	if missing := o.missing(f.records()); missing+o.copies+len(o.errors) > 0 {
 		t.Errorf("got %d missing records, %d copies and %d errors, want none", missing, o.copies, len(o.errors))
 	}
+	// Most timeouts store no copy, so only the time shows them. The links and one retry take 17 s.
+	if most := 40 * time.Second; o.took > most {
+		t.Errorf("the devices took %v, want at most %v", o.took, most)
+	}
 }
 
 // The table of links has neither a user for each device, nor a cluster.
