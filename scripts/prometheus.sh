@@ -5,7 +5,7 @@
 
 check() { local name=$1; shift; if "$@" >"$work/out" 2>&1; then pass "$name"; else fail "$name" "$(head -c 800 "$work/out")"; fi; }
 check "rules are valid" promtool check rules "$root/deploy/prometheus/kaasd-rules.yaml" "$root/deploy/prometheus/kaasd-team-rules.yaml"
-check "rules fire when they should" promtool test rules "$root/deploy/prometheus/kaasd-rules-test.yaml" "$root/deploy/prometheus/kaasd-team-rules-test.yaml"
+check "rules fire when they should" promtool test rules "$root"/deploy/prometheus/*-test.yaml
 check "scrape configuration is valid" promtool check config "$root/deploy/prometheus/prometheus.yaml"
 
 lint() { promtool check metrics <"$work/metrics"; }

@@ -5,9 +5,11 @@ groups:
     rules:
       - alert: KaasdTeamApplicationThrottled
         # The average of a short job would stay high for a minute after its series has ended.
+        # With scrapes over a minute apart, the range is often empty.
         expr: |-
           max by (namespace, service, job, tenant, user, application) (
-            avg_over_time(kaasd_team_application_throttled_ratio{application!="kaasd-metrics"}[1m]) and kaasd_team_application_throttled_ratio) > 0.5
+            (avg_over_time(kaasd_team_application_throttled_ratio[1m]) or kaasd_team_application_throttled_ratio)
+            and kaasd_team_application_throttled_ratio{application!="kaasd-metrics"}) > 0.5
         for: 1m
         labels: {severity: warning}
         annotations:
