@@ -12,10 +12,10 @@
 //	/etc/kaasd/..data           -> ..2026_11_30                watched: /etc/kaasd
 //	/etc/kaasd/..2026_11_30/credentials.json                   watched: that directory
 //
-// Events are debounced. The Watcher also polls size, modification time and inode for
+// Events are debounced. The Watcher also polls size, times and inode for
 // changes that produce no event (NFS, a mount over the directory, exhausted inotify
 // instances). After each poll and each burst of events it resolves the path again and
-// moves the watches if needed.
+// moves or renews the watches.
 //
 // No watch sees the replacement of a file that is itself a mount point. The Reloader warns
 // about such a Mount, and reports each reload as failed once its source was replaced.

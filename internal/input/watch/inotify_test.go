@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -147,4 +148,24 @@ func TestDirectorySymlinkSwap(t *testing.T) {
 	v.must(os.Symlink("two", link+".tmp"))
 	v.must(os.Rename(link+".tmp", link))
 	await(t, w, path, "two")
+}
+
+// Each change ends the watch, and can leave the directory with the inode number that it had.
+func TestEditsAfterADirectoryHasReturned(t *testing.T) {
+	for name, change := range map[string]func(dir string) error{
+		"moved away and back":    func(dir string) error { return errors.Join(os.Rename(dir, dir+".old"), os.Rename(dir+".old", dir)) },
+		"removed and made again": func(dir string) error { return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := &volume{t: t, dir: t.TempDir()}
+			write(t, v.file(), "0")
+			w := start(t, v.file())
+			v.must(change(v.dir))
+			// The events of the change itself can report the first edits.
+			for _, text := range []string{"1", "2", "3", "4"} {
+				write(t, v.file(), text)
+				await(t, w, v.file(), text)
+			}
+		})
+	}
 }

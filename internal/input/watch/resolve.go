@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // resolution records how a path resolves, and thus where a change can affect its
@@ -13,6 +15,7 @@ type resolution struct {
 	names map[string]bool        // absolute paths of the file and the links leading to it
 	dirs  map[string]os.FileInfo // the directories that contain names
 	file  os.FileInfo            // nil if the file does not exist
+	ctime unix.Timespec          // of file
 	links []string               // in the order followed
 }
 
@@ -50,6 +53,10 @@ func resolve(path string) resolution {
 		case len(rest) == 0:
 			r.add(at, next)
 			r.file = info
+			var stat unix.Stat_t
+			if unix.Lstat(next, &stat) == nil {
+				r.ctime = stat.Ctim
+			}
 		default:
 			at = next
 		}
@@ -84,13 +91,14 @@ func (r resolution) same(o resolution) bool {
 	return true
 }
 
-// changed reports whether the file's existence, inode, size or modification time
-// differs.
+// changed reports whether the file's existence, inode, size or times differ. A new file can get
+// the inode number of a removed one, and a copy can keep the modification time, but no program sets ctime.
 func (r resolution) changed(o resolution) bool {
 	if r.file == nil || o.file == nil {
 		return (r.file == nil) != (o.file == nil)
 	}
-	return !os.SameFile(r.file, o.file) || r.file.Size() != o.file.Size() || !r.file.ModTime().Equal(o.file.ModTime())
+	sameTimes := r.file.ModTime().Equal(o.file.ModTime()) && r.ctime == o.ctime
+	return !os.SameFile(r.file, o.file) || r.file.Size() != o.file.Size() || !sameTimes
 }
 
 // parts splits a path. It keeps "..", because the preceding component may be a link.

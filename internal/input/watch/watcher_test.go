@@ -156,6 +156,47 @@ func TestLostEventsAreABurst(t *testing.T) {
 	})
 }
 
+// The lost events may have told of a removed directory, and an unmount ends a watch without any.
+func TestWatchesAreRenewed(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.run()
+		defer s.stop()
+		n := s.fakes[0]
+		expectWatched := func(when string) {
+			if !slices.Equal(n.dirs, []string{s.dir}) {
+				t.Errorf("%s: got the new watches %v, want %s", when, n.dirs, s.dir)
+			}
+		}
+		n.dirs = nil
+		n.lost <- fsnotify.ErrEventOverflow
+		s.advance(time.Second)
+		expectWatched("after lost events")
+		n.dirs = nil
+		s.event(filepath.Join(s.dir, "other.json")) // orders the line above before the poll
+		s.advance(10 * time.Second)
+		expectWatched("after a poll")
+	})
+}
+
+// A copy with fixed times, as from an archive, can have the inode number, size and modification time of the old file.
+func TestPollDetectsAFileThatLooksTheSame(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "c.json")
+	deploy := func(text string) resolution {
+		write(t, path, text)
+		if err := os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)); err != nil {
+			t.Fatal(err)
+		}
+		return resolve(path)
+	}
+	old := deploy("1")
+	// A file system's clock can be as coarse as a second.
+	for deadline := time.Now().Add(5 * time.Second); !deploy("2").changed(old); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the new file counts as unchanged")
+		}
+	}
+}
+
 func TestPollDetectsChanges(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.run()
