@@ -8,7 +8,7 @@
 //
 // Guarantees:
 //
-//   - Nothing is written before both caches are complete or while one has no watch, and
+//   - Nothing is written while a cache has no watch or awaits the end of a list, and
 //     a failed request never changes a cache. An API outage therefore leaves the file
 //     as it is.
 //   - A resource that cannot be applied keeps its previous entry, if it has one, and

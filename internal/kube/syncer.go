@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/cache"
 
 	"kaasd/internal/ctxtime"
 )
@@ -96,19 +95,16 @@ func (s *Syncer) follow(ctx context.Context) {
 	defer withdrawn()
 	defer s.written.Store(false)
 	userSource := s.observed(s.userAPI.listWatch(s.options.Selector, ""), &s.userWatch, withdrawn)
-	users := newInformer(s, userSource, &kafkaUser{}, (*kafkaUser).prepare)
+	users := newInformer(&s.userWatch, (*kafkaUser).prepare, s.wake)
 	// Helm's release records are large and hold no passwords.
 	secretSource := s.observed(s.secretAPI.listWatch("", "type!=helm.sh/release.v1"), &s.secretWatch, withdrawn)
-	secrets := newInformer(s, secretSource, &secret{}, func(cached *secret) {
+	secrets := newInformer(&s.secretWatch, func(cached *secret) {
 		if cached.Name != s.options.Secret && cached.Name != s.options.ClientCASecret {
 			cached.trim()
 		}
-	})
-	wg.Go(func() { users.RunWithContext(ctx) })
-	wg.Go(func() { secrets.RunWithContext(ctx) })
-	if !cache.WaitForCacheSync(ctx.Done(), users.HasSynced, secrets.HasSynced) {
-		return
-	}
+	}, s.wake)
+	wg.Go(func() { users.run(ctx, userSource, &kafkaUser{}) })
+	wg.Go(func() { secrets.run(ctx, secretSource, &secret{}) })
 	s.passwords = startTaskQueue(ctx, &wg, s.taskFailed("cannot create the password Secret"))
 	s.statuses = startTaskQueue(ctx, &wg, s.taskFailed("cannot update the status"))
 	for {

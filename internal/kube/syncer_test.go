@@ -48,11 +48,10 @@ func (f *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestNothingIsWrittenWithoutAWatch(t *testing.T) {
-	t.Parallel()
-	var api fakeAPI
-	server := httptest.NewServer(&api)
-	defer server.Close()
+// runSyncer runs a Syncer against api until the test ends. It also returns a function that waits for a condition.
+func runSyncer(t *testing.T, api http.Handler) (s *Syncer, await func(what string, done func() bool)) {
+	server := httptest.NewServer(api)
+	t.Cleanup(server.Close)
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	text := fmt.Sprintf("clusters: [{name: a, cluster: {server: %q}}]\ncontexts: [{name: a, context: {cluster: a}}]\ncurrent-context: a\n", server.URL)
 	if err := os.WriteFile(kubeconfig, []byte(text), 0o600); err != nil {
@@ -64,11 +63,11 @@ func TestNothingIsWrittenWithoutAWatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	defer running.Wait()
+	t.Cleanup(running.Wait)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	t.Cleanup(cancel)
 	running.Go(func() { s.Run(ctx) })
-	await := func(what string, done func() bool) {
+	return s, func(what string, done func() bool) {
 		t.Helper()
 		for !done() {
 			if !receive(ctx, time.After(10*time.Millisecond)) {
@@ -76,7 +75,12 @@ func TestNothingIsWrittenWithoutAWatch(t *testing.T) {
 			}
 		}
 	}
+}
 
+func TestNothingIsWrittenWithoutAWatch(t *testing.T) {
+	t.Parallel()
+	var api fakeAPI
+	s, await := runSyncer(t, &api)
 	await("a second attempt to watch", func() bool { return api.deniedWatches.Load() >= 2 })
 	if err := s.Ready(); err == nil || api.writes.Load() > 0 {
 		t.Errorf("without a watch: got %d writes and the state %v, want none and an error", api.writes.Load(), err)
