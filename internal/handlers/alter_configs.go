@@ -137,9 +137,9 @@ func (c *call) checkConfigEdits(edits []configEdit) []error {
 		switch n := times[e.resource]; {
 		case n > 1:
 			errs[i] = kafka.Errorf(kafka.InvalidRequest, "resource %q appears %d times in the request", e.resource.name, n)
-		case c.isSelfService(e):
+		case c.tenantClient().IsSelfService(e.tenantRequest()):
 			edits[i].byAdmin = true
-			errs[i] = c.authorizeSelfService(e)
+			errs[i] = c.authorizeSelfService(e.tenantRequest())
 		case e.inMemory == nil:
 			errs[i] = c.authorizeConfigEdit(e.resource)
 		}
@@ -193,7 +193,8 @@ func (c *call) planConfigEdit(d *metadata.Draft, e configEdit, planned *tenant.H
 		return change, c.setGroupConfigs(d, r.name, next, planned)
 	}
 	var changes []metadata.Change
-	if change.tenants, changes, err = c.planTenants(&d.Image, r, e.tenantOps); err != nil {
+	change.tenants, changes, err = c.h.TenantConfig.Plan(c.tenantClient(), &d.Image, e.tenantRequest(), c.now)
+	if err != nil {
 		return configChange{}, err
 	}
 	// Setting a broker's configs recomputes those of every topic.

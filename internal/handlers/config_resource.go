@@ -66,6 +66,11 @@ func (h *Handlers) checkBroker(name string, allowDefault bool) error {
 	return nil
 }
 
+// isOwnBroker reports whether r is this broker, or the cluster-wide default.
+func (c *call) isOwnBroker(r configResource) bool {
+	return r.kind == configBroker && c.h.checkBroker(r.name, true) == nil
+}
+
 // checkConfigGroup checks the name of a group resource, which is stored as JSON.
 func checkConfigGroup(name string) error {
 	if name == "" || !utf8.ValidString(name) {

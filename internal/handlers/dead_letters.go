@@ -1,13 +1,10 @@
 package handlers
 
 import (
-	"slices"
-
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/namespace"
-	"kaasd/internal/tenant/stored"
 )
 
 // parseGroupConfig validates and normalizes a group config. The name of a dead-letter topic is stored
@@ -59,15 +56,4 @@ func (c *call) authorizeDeadLetters(m *metadata.Image, group string, next map[st
 		return err
 	}
 	return m.CheckDeadLetterTenant(group, target)
-}
-
-// withVisibleGroups keeps the groups of a status that the client may describe, under its names for them.
-func (c *call) withVisibleGroups(status stored.Status) stored.Status {
-	status.ShareGroups = slices.DeleteFunc(status.ShareGroups, func(g stored.ShareGroupStatus) bool {
-		return !c.isAuthorized(kafka.OpDescribe, kafka.GroupResource(g.Group))
-	})
-	for i, g := range status.ShareGroups {
-		status.ShareGroups[i].Group = c.names.Local(kafka.GroupResource(g.Group))
-	}
-	return status
 }

@@ -15,7 +15,7 @@ import (
 // Differs from Kafka: entries and values are sorted. A tenant's member may describe its own
 // quotas and the defaults, and an admin those of all members.
 func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuotasRequest) (*message.DescribeClientQuotasResponse, error) {
-	visible, err := c.visibleUsers(kafka.OpDescribeConfigs)
+	visible, err := c.tenantClient().VisibleUsers(kafka.OpDescribeConfigs)
 	if visible != nil && asksForOthers(req, visible) {
 		err = c.deny(kafka.OpDescribeConfigs, kafka.Cluster)
 	}

@@ -47,7 +47,9 @@ func (c *call) configsBytes(resources []message.DescribeConfigsResource) int {
 	const all, one, none = 4 << 10, 160, 256
 	bytes := 0
 	for _, r := range resources {
-		bytes += c.tenantConfigsBytes(configResource{r.ResourceType, r.ResourceName}, r.ConfigurationKeys)
+		if c.isOwnBroker(configResource{r.ResourceType, r.ResourceName}) {
+			bytes += c.tenantClient().ConfigsBytes(r.ConfigurationKeys)
+		}
 		if len(r.ConfigurationKeys) == 0 {
 			bytes += all
 		} else {
@@ -100,9 +102,16 @@ func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, err
 	case r.kind == configBrokerLogger:
 		return c.h.levelEntries(), nil
 	case r.name == "":
-		return append(c.image.ClusterConfigs(), c.tenantConfigs(keys)...), nil
+		return append(c.image.ClusterConfigs(), c.h.TenantConfig.Configs(c.tenantClient(), keys)...), nil
 	}
-	return append(c.image.BrokerConfigs(), c.tenantConfigs(keys)...), nil
+	return append(c.image.BrokerConfigs(), c.h.TenantConfig.Configs(c.tenantClient(), keys)...), nil
+}
+
+func (c *call) memberConfigs(r configResource, keys []string) (entries []metadata.Entry, allowed bool) {
+	if !c.isOwnBroker(r) {
+		return nil, false
+	}
+	return c.h.TenantConfig.MemberConfigs(c.tenantClient(), r.name, keys)
 }
 
 func (c *call) topicConfigs(name string, keys []string) ([]metadata.Entry, error) {

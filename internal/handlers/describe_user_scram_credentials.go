@@ -21,7 +21,7 @@ func (h *Handlers) describeUserScramCredentials(
 	if err := checkItemCount(len(req.Users)); err != nil {
 		return nil, err
 	}
-	visible, err := c.visibleUsers(kafka.OpDescribe)
+	visible, err := c.tenantClient().VisibleUsers(kafka.OpDescribe)
 	if err != nil {
 		return &message.DescribeUserScramCredentialsResponse{
 			ErrorCode: c.code(err), Results: []message.DescribeUserScramCredentialsResponseResult{},

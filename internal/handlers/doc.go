@@ -23,15 +23,7 @@
 //	quota_admission, mutation   quotas, with request_time
 //	leader, move                leader hints, and the wait for a partition that changes its broker
 //	produce_*, fetch_*          steps of Produce and Fetch
-//	tenant_*                    changes of stored tenants
-//
-// # Changing a tenant
-//
-// A stored tenant is a set of broker configs, so no API is its own. A change comes from an
-// operator (tenant_configs.go), a tenant's admin (tenant_self_service.go) or the tenant file
-// (tenant_file.go). Handlers.editTenants validates each, and returns the records for the metadata
-// log. Package broker then gives the new tenants to packages quota and tenant. describe_plan.go
-// shows the effects of a change beforehand.
+//	tenant_*                    the calls of package tenantconfig, which administers tenants
 //
 // # Errors
 //

@@ -261,7 +261,7 @@ func TestPatternFollowsImportsAndHoldsThemAgainstTheFile(t *testing.T) {
 		keys[stored.KeyImports] = ""
 		entry, _ := stored.Parse("shop", keys)
 		noPlan := func(context.Context, tenantplan.Request) (tenantplan.Plan, error) { return tenantplan.Plan{}, nil }
-		err := r.StoreFileTenants(t.Context(), "f", tenantfile.Updates{{Old: old, Entry: entry}}, noPlan)
+		err := r.TenantConfig.StoreFile(t.Context(), "f", tenantfile.Updates{{Old: old, Entry: entry}}, noPlan)
 		wantStart(t, "file", fmt.Sprint(err), "kaasd.tenant.shop.imports: the name news cannot change")
 	})
 }

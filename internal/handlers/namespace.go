@@ -177,7 +177,7 @@ func (c *call) embeddedNames(protocolType string) *namespace.Namespace {
 // needs no permission, so the handler must leave out what mayList rejects, and all else that shows
 // what other tenants do.
 func (c *call) authorizeListing(op kafka.Operation) error {
-	if c.names != nil && c.memberOf(c.image, op) != nil {
+	if c.names != nil && c.tenantClient().MemberOf(c.image, op) != nil {
 		return nil
 	}
 	return c.authorize(op, kafka.Cluster)

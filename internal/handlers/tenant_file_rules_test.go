@@ -55,7 +55,7 @@ func (b *fileBroker) IsController() bool                                   { ret
 func (b *fileBroker) Reports(context.Context) ([]tenantfile.Report, error) { return nil, nil }
 
 func (b *fileBroker) Store(ctx context.Context, updates tenantfile.Updates) error {
-	return b.StoreFileTenants(ctx, b.path, updates, b.TenantPlan)
+	return b.TenantConfig.StoreFile(ctx, b.path, updates, b.TenantPlan)
 }
 
 func (b *fileBroker) must(err error) {

@@ -23,7 +23,7 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 	}
 	store := func(meanwhile func() error) error {
 		updates := tenantfile.Updates{{Old: r.Metadata.Image().Tenants().Get("a"), Entry: entry}}
-		return r.StoreFileTenants(t.Context(), "f", updates, func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
+		return r.TenantConfig.StoreFile(t.Context(), "f", updates, func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
 			return tenantplan.Plan{}, meanwhile()
 		})
 	}
@@ -264,7 +264,7 @@ func (b *fileBroker) step(t *testing.T, line string) {
 			t.Fatalf("got %s: %v, want %s", p.Cause, p, rest)
 		}
 	case "former":
-		if got := strings.Join(b.FormerMembersWithAccess(), " "); got != rest {
+		if got := strings.Join(b.TenantConfig.FormerMembersWithAccess(), " "); got != rest {
 			t.Fatalf("got %q, want %s", got, line)
 		}
 	default:
@@ -273,11 +273,17 @@ func (b *fileBroker) step(t *testing.T, line string) {
 }
 
 func TestIncompletePlanLetsNobodyJoinANamespace(t *testing.T) {
-	b := startFileBroker(t, "", "name: a, namespace: true")
+	incomplete := func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
+		return tenantplan.Plan{Effects: []tenantplan.Effect{{Kind: tenantplan.Incomplete}}}, nil
+	}
 	for users, wantObstacle := range map[string]bool{"a,a.x": false, "a,kim": true} {
-		edit, err := b.Tenants().Edit(map[string]*string{stored.ConfigName("a", "users"): &users})
+		b := startFileBroker(t, "", "name: a, namespace: true")
+		old := b.Tenants().Get("a")
+		keys := old.Declared()
+		keys[stored.KeyUsers] = users
+		entry, err := stored.Parse("a", keys)
 		b.must(err)
-		err = obstacleIn([]tenantplan.Effect{{Kind: tenantplan.Incomplete}}, tenantplan.Review{Edit: edit}, nil)
+		err = b.TenantConfig.StoreFile(t.Context(), "f", tenantfile.Updates{{Old: old, Entry: entry}}, incomplete)
 		if (err != nil) != wantObstacle {
 			t.Errorf("%s: got %v, want an obstacle: %t", users, err, wantObstacle)
 		}

@@ -1,4 +1,4 @@
-package handlers
+package tenantconfig
 
 import (
 	"slices"
@@ -26,8 +26,8 @@ type exposure struct {
 }
 
 // warnAboutEffects reports the harm that the file has accepted in order to take access away.
-func (h *Handlers) warnAboutEffects(path string, effects []tenantplan.Effect, review tenantplan.Review) {
-	log := h.audit.With(zap.String("file", path))
+func (s *Service) warnAboutEffects(path string, effects []tenantplan.Effect, review tenantplan.Review) {
+	log := s.audit.With(zap.String("file", path))
 	var found []exposure
 	for _, e := range effects {
 		endsLetters := e.Kind == tenantplan.Letters || e.Kind == tenantplan.Copies
@@ -37,28 +37,28 @@ func (h *Handlers) warnAboutEffects(path string, effects []tenantplan.Effect, re
 		for _, x := range review.Exposures(e, maxExposures-len(found)) {
 			log.Warn("a user has left its namespace, and now reaches other tenants' data (remove the login or the rule)",
 				zap.Stringer("principal", kafka.User(x.User)), zap.Stringer("rule", x.Rule), zap.String("effect", x.Effect.Applied()))
-			found = append(found, exposure{x, h.hasDeclaredLogin(x.User)})
+			found = append(found, exposure{x, s.hasDeclaredLogin(x.User)})
 		}
 	}
-	h.exposures.mu.Lock()
-	defer h.exposures.mu.Unlock()
-	list := append(h.exposures.list, found...)
-	h.exposures.list = slices.Delete(list, 0, max(0, len(list)-maxExposures))
+	s.exposures.mu.Lock()
+	defer s.exposures.mu.Unlock()
+	list := append(s.exposures.list, found...)
+	s.exposures.list = slices.Delete(list, 0, max(0, len(list)-maxExposures))
 }
 
-func (h *Handlers) hasDeclaredLogin(user string) bool {
-	return slices.Contains(h.declaredUsers(user), user)
+func (s *Service) hasDeclaredLogin(user string) bool {
+	return slices.Contains(s.broker.DeclaredUsers(user), user)
 }
 
 // FormerMembersWithAccess returns the users whom the tenant file has taken out of a namespace, and
 // who still reach the other tenants' data that this has opened.
-func (h *Handlers) FormerMembersWithAccess() []string {
-	h.exposures.mu.Lock()
-	defer h.exposures.mu.Unlock()
+func (s *Service) FormerMembersWithAccess() []string {
+	s.exposures.mu.Lock()
+	defer s.exposures.mu.Unlock()
 	var users []string
-	for _, x := range h.exposures.list {
-		canLogIn := !x.wasDeclared || h.hasDeclaredLogin(x.User)
-		if canLogIn && x.IsOpen(h.Metadata.Image().Tenants(), h.Authorizer) {
+	for _, x := range s.exposures.list {
+		canLogIn := !x.wasDeclared || s.hasDeclaredLogin(x.User)
+		if canLogIn && x.IsOpen(s.metadata.Image().Tenants(), s.broker.Authorizer()) {
 			users = append(users, x.User)
 		}
 	}

@@ -1,4 +1,4 @@
-package handlers
+package tenantconfig
 
 import (
 	"context"
@@ -19,19 +19,19 @@ import (
 
 // This file stores what tenants.file declares, and describes the state of that file.
 
-// ClusterPlan merges the TenantPlan of all live brokers.
+// ClusterPlan merges the Effects of all live brokers.
 type ClusterPlan func(context.Context, tenantplan.Request) (tenantplan.Plan, error)
 
-// StoreFileTenants implements tenantfile.Broker.Store, with the checks of kaasd tenant apply.
-func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates tenantfile.Updates, planOf ClusterPlan) error {
-	m := h.Metadata.Image()
-	edit, _, err := h.planFileTenants(m, updates)
+// StoreFile implements tenantfile.Broker.Store, with the checks of kaasd tenant apply.
+func (s *Service) StoreFile(ctx context.Context, path string, updates tenantfile.Updates, planOf ClusterPlan) error {
+	m := s.metadata.Image()
+	edit, _, err := s.planFile(m, updates)
 	if err != nil {
 		// A default that locks a member out is the cause, and its credential only the symptom.
 		return asObstacle(err, updates.Overwrites()...)
 	}
 	review := tenantplan.Review{Edit: edit, ACLs: []*auth.Index{m.ACLIndex()}}
-	if standard, ok := h.Authorizer.(*auth.Standard); ok {
+	if standard, ok := s.broker.Authorizer().(*auth.Standard); ok {
 		review.ACLs = append(review.ACLs, standard.File())
 	}
 	var plan tenantplan.Plan
@@ -44,11 +44,11 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	if err := obstacleIn(plan.Effects, review, updates); err != nil {
 		return err
 	}
-	if err := h.checkUnsubscribed(ctx, edit); err != nil {
+	if err := s.CheckUnsubscribed(ctx, edit); err != nil {
 		return asObstacle(err)
 	}
-	_, err = h.Metadata.Update(ctx, func(d *metadata.Draft) error {
-		_, changes, err := h.planFileTenants(&d.Image, updates)
+	_, err = s.metadata.Update(ctx, func(d *metadata.Draft) error {
+		_, changes, err := s.planFile(&d.Image, updates)
 		if err != nil {
 			return err
 		}
@@ -57,9 +57,9 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	if err != nil {
 		return asObstacle(err)
 	}
-	h.auditTenantEdit(edit, []zap.Field{zap.String("file", path)})
-	h.warnAboutEffects(path, plan.Effects, review)
-	audit := watch.NewAudit(h.audit, path)
+	s.AuditEdit(edit, []zap.Field{zap.String("file", path)})
+	s.warnAboutEffects(path, plan.Effects, review)
+	audit := watch.NewAudit(s.audit, path)
 	defer audit.Close()
 	for _, e := range plan.Effects {
 		audit.Log("effect of a tenant change", zap.String("tenant", e.Tenant), zap.String("kind", string(e.Kind)),
@@ -68,16 +68,16 @@ func (h *Handlers) StoreFileTenants(ctx context.Context, path string, updates te
 	return nil
 }
 
-// planFileTenants is planTenants for the file. It has a change for each update, because
+// planFile is Plan for the file. It has a change for each update, because
 // FromFile changes even if no key does.
-func (h *Handlers) planFileTenants(m *metadata.Image, updates tenantfile.Updates) (stored.Edit, []metadata.Change, error) {
+func (s *Service) planFile(m *metadata.Image, updates tenantfile.Updates) (stored.Edit, []metadata.Change, error) {
 	for _, u := range updates {
 		// A paused controller would otherwise undo what a later version of the file has applied.
 		if m.Tenants().Get(u.Entry.Name) != u.Old {
 			return stored.Edit{}, nil, tenantfile.ErrOutdated
 		}
 	}
-	edit, changes, err := h.editTenants(m, updates.Values(), time.Now(), nil)
+	edit, changes, err := s.edit(m, updates.Values(), time.Now(), nil)
 	if err != nil {
 		return edit, nil, err
 	}
@@ -152,8 +152,8 @@ func obstacleIn(effects []tenantplan.Effect, review tenantplan.Review, updates t
 
 // checkUndeclared rejects the deletion of a tenant that the file would create again. The code
 // is not InvalidConfig, which kaasd tenant delete expects while the tenant has logins.
-func (h *Handlers) checkUndeclared(t *stored.Tenant) error {
-	if _, isDeclared := h.TenantFile.Differences(t); isDeclared {
+func (s *Service) checkUndeclared(t *stored.Tenant) error {
+	if _, isDeclared := s.broker.File().Differences(t); isDeclared {
 		return kafka.Errorf(kafka.PolicyViolation, "tenants.file declares tenant %q (remove its entry first)", t.Name)
 	}
 	return nil
@@ -161,18 +161,18 @@ func (h *Handlers) checkUndeclared(t *stored.Tenant) error {
 
 var tenantFileProperty = metadata.Property{Type: metadata.String, Doc: "what tenants.file has not applied, as JSON"}
 
-// tenantFileConfig returns the config with a key, if it is one that describes the file.
-func (c *call) tenantFileConfig(key string) []metadata.Entry {
-	if c.h.TenantFile == nil {
+// fileConfig returns the config with a key, if it is one that describes the file.
+func (s *Service) fileConfig(c Client, key string) []metadata.Entry {
+	if s.broker.File() == nil {
 		return nil
 	}
 	v := metadata.Value{Name: key, Source: metadata.FromDefault}
 	name, last, _ := stored.SplitConfigName(key)
-	switch t := c.image.Tenants().Get(name); {
+	switch t := c.Image.Tenants().Get(name); {
 	case key == tenantfile.StatusConfig:
-		v.Text = c.h.TenantFile.Status().Encode()
+		v.Text = s.broker.File().Status().Encode()
 	case t != nil && (last == tenantfile.DifferencesKey || last == tenantfile.KeptKey):
-		differences, isDeclared := c.h.TenantFile.Differences(t)
+		differences, isDeclared := s.broker.File().Differences(t)
 		if !isDeclared {
 			return nil
 		}

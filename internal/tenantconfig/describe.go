@@ -1,4 +1,4 @@
-package handlers
+package tenantconfig
 
 import (
 	"iter"
@@ -15,21 +15,21 @@ import (
 
 // This file describes the broker configs kaasd.*.
 
-// memberConfigs returns what a client without DescribeConfigs on the cluster may read of a broker
+// MemberConfigs returns what a client without DescribeConfigs on the cluster may read of a broker
 // resource: the keys and the status of its own tenant, and in a namespace also those of
 // namespaceConfigs. Outside one it must name a key for a single broker, because a client that
 // wants the broker's other configs needs the usual error.
-func (c *call) memberConfigs(r configResource, keys []string) (entries []metadata.Entry, allowed bool) {
-	own := c.memberOf(c.image, kafka.OpDescribeConfigs)
-	if r.kind != configBroker || own == nil || c.h.checkBroker(r.name, true) != nil {
+func (s *Service) MemberConfigs(c Client, broker string, keys []string) (entries []metadata.Entry, allowed bool) {
+	own := c.MemberOf(c.Image, kafka.OpDescribeConfigs)
+	if own == nil {
 		return nil, false
 	}
-	allowed = r.name == "" || c.names != nil
-	if c.names != nil {
-		entries = c.namespaceConfigs(r)
+	allowed = broker == "" || c.Names != nil
+	if c.Names != nil {
+		entries = c.namespaceConfigs(broker)
 	}
 	if len(keys) == 0 {
-		if r.name == "" {
+		if broker == "" {
 			entries = append(entries, tenantEntries(own.AllConfigs())...)
 		}
 		return entries, allowed
@@ -38,7 +38,7 @@ func (c *call) memberConfigs(r configResource, keys []string) (entries []metadat
 		name, _, _ := stored.SplitConfigName(key)
 		return name != own.Name
 	})
-	return append(entries, c.namedTenantConfigs(keys)...), allowed || len(keys) > 0
+	return append(entries, s.namedConfigs(c, keys)...), allowed || len(keys) > 0
 }
 
 // visibleInNamespace matches the broker configs that say how topics, groups and transactions
@@ -49,24 +49,24 @@ var visibleInNamespace = regexp.MustCompile(`^((compression|group|offsets?|produ
 	`(broker\.id|broker\.rack|node\.id|process\.roles|default\.replication\.factor|num\.partitions|min\.insync\.replicas)$|` +
 	`(fetch|message|socket\.request)\.max\.bytes$)`)
 
-func (c *call) namespaceConfigs(r configResource) []metadata.Entry {
-	entries := c.image.ClusterConfigs()
-	if r.name != "" {
-		entries = c.image.BrokerConfigs()
+func (c Client) namespaceConfigs(broker string) []metadata.Entry {
+	entries := c.Image.ClusterConfigs()
+	if broker != "" {
+		entries = c.Image.BrokerConfigs()
 	}
 	return slices.DeleteFunc(entries, func(e metadata.Entry) bool { return !visibleInNamespace.MatchString(e.Value.Name) })
 }
 
-// tenantConfigs returns the configs with the given keys, or all but the statuses.
-func (c *call) tenantConfigs(keys []string) []metadata.Entry {
+// Configs returns the configs with the given keys, or all but the statuses.
+func (s *Service) Configs(c Client, keys []string) []metadata.Entry {
 	if len(keys) == 0 {
-		return tenantEntries(c.image.Tenants().Configs())
+		return tenantEntries(c.Image.Tenants().Configs())
 	}
-	return c.namedTenantConfigs(keys)
+	return s.namedConfigs(c, keys)
 }
 
-func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
-	tenants := c.image.Tenants()
+func (s *Service) namedConfigs(c Client, keys []string) (entries []metadata.Entry) {
+	tenants := c.Image.Tenants()
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
 		if !stored.IsConfig(key) {
 			continue
@@ -74,32 +74,32 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 		if config, set := tenants.Config(key); set {
 			entries = append(entries, tenantEntry(config))
 		}
-		entries = append(entries, c.tenantFileConfig(key)...)
+		entries = append(entries, s.fileConfig(c, key)...)
 		if key == stored.SuperUsersConfig {
 			v := metadata.Value{Name: key, Text: strings.Join(tenants.SuperUsers(), ";"), Source: metadata.FromDefault}
 			entries = append(entries, metadata.Entry{Value: v, Property: &superUsersProperty})
 		}
-		if t := statusOwner(tenants, key); t != nil && c.h.TenantStatus != nil {
-			status := c.withVisibleGroups(c.h.TenantStatus(t.Name))
+		if t := statusOwner(tenants, key); t != nil {
+			status := c.withVisibleGroups(s.broker.Status(t.Name))
 			v := metadata.Value{Name: key, Text: status.Encode(), Source: metadata.FromDefault}
 			entries = append(entries, metadata.Entry{Value: v, Property: &statusProperty})
 		}
 	}
 	if len(keys) == 1 {
-		entries = append(entries, c.declaredUserEntries(keys[0])...)
+		entries = append(entries, s.declaredUserEntries(c, keys[0])...)
 	}
 	return entries
 }
 
 // declaredUserEntries returns the config stored.KeyDeclared, if key names it.
-func (c *call) declaredUserEntries(key string) []metadata.Entry {
-	tenants := c.image.Tenants()
+func (s *Service) declaredUserEntries(c Client, key string) []metadata.Entry {
+	tenants := c.Image.Tenants()
 	name, last, _ := stored.SplitConfigName(key)
 	t := tenants.Get(name)
 	if t == nil || last != stored.KeyDeclared {
 		return nil
 	}
-	members := slices.DeleteFunc(c.h.declaredUsers(t.UserPatterns()...), func(user string) bool { return tenants.OfUser(user) != t })
+	members := slices.DeleteFunc(s.broker.DeclaredUsers(t.UserPatterns()...), func(user string) bool { return tenants.OfUser(user) != t })
 	text := tenantplan.ListOf(members...).Visible(c.userFilter()).Encode()
 	return []metadata.Entry{{Value: metadata.Value{Name: key, Text: text, Source: metadata.FromDefault}, Property: &declaredProperty}}
 }
@@ -135,14 +135,14 @@ func tenantEntry(config stored.Config) metadata.Entry {
 	return metadata.Entry{Value: v, Property: p, Alterable: true, Synonyms: []metadata.Value{v}}
 }
 
-// tenantConfigsBytes estimates what the configs kaasd.* add to the description of a resource.
-func (c *call) tenantConfigsBytes(r configResource, keys []string) (bytes int) {
+// ConfigsBytes estimates what the configs kaasd.* add to the description of a broker.
+func (c Client) ConfigsBytes(keys []string) (bytes int) {
 	const perConfig, perTenant = 160, 2 << 10
-	tenants := c.image.Tenants()
-	if r.kind != configBroker || len(tenants.All()) == 0 || c.h.checkBroker(r.name, true) != nil {
+	tenants := c.Image.Tenants()
+	if len(tenants.All()) == 0 {
 		return 0
 	}
-	if !c.isAuthorized(kafka.OpDescribeConfigs, kafka.Cluster) {
+	if !c.IsAuthorized(kafka.OpDescribeConfigs, kafka.Cluster) {
 		return perTenant // the response to a member is as small as any other
 	}
 	if len(keys) == 0 {
@@ -155,4 +155,15 @@ func (c *call) tenantConfigsBytes(r configResource, keys []string) (bytes int) {
 		}
 	}
 	return min(bytes, (perTenant+math.MaxInt16)*len(tenants.All()))
+}
+
+// withVisibleGroups keeps the groups of a status that the client may describe, under its names for them.
+func (c Client) withVisibleGroups(status stored.Status) stored.Status {
+	status.ShareGroups = slices.DeleteFunc(status.ShareGroups, func(g stored.ShareGroupStatus) bool {
+		return !c.IsAuthorized(kafka.OpDescribe, kafka.GroupResource(g.Group))
+	})
+	for i, g := range status.ShareGroups {
+		status.ShareGroups[i].Group = c.Names.Local(kafka.GroupResource(g.Group))
+	}
+	return status
 }
