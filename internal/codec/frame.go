@@ -2,6 +2,7 @@ package codec
 
 import (
 	"io"
+	"slices"
 
 	"kaasd/internal/limit"
 )
@@ -66,6 +67,18 @@ func (f *Frame) WriteTo(w io.Writer) (int64, error) {
 	}
 	n, err := w.Write(f.head[from:])
 	return total + int64(n), err
+}
+
+// Compact returns a frame without record sources that holds about as much memory as it needs, and
+// replaces f. A recycled buffer can have a megabyte, and thousands of small responses may wait for a disk.
+func (f *Frame) Compact() *Frame {
+	const slack = 256
+	if f.chunked || cap(f.head) <= 2*f.size+slack {
+		return f
+	}
+	compact := &Frame{head: slices.Clone(f.head), size: f.size}
+	f.Release()
+	return compact
 }
 
 // Release releases the record sources and recycles the buffer. The frame must not be

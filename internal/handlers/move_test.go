@@ -246,7 +246,7 @@ func TestHeldRejectionDelaysNoAppendAndKeepsNoFrame(t *testing.T) {
 		p := r.connect(plainListener)
 		wantDuration(t, 0, func() {
 			request, resp := p.pipeline(produceToMoving(0, 1))
-			if request.Frame != nil || resp.Wait == nil || resp.Alone || resp.Work != 0 {
+			if resp.Ready != nil || resp.Wait == nil || resp.Alone || resp.Work != 0 {
 				t.Errorf("got a frame of %d bytes and %+v, want a pipelined response without a frame or work", len(request.Frame), resp)
 			}
 			p.pipeline(produceToMoving(1))

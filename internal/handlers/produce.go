@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"context"
 	"slices"
 
 	"kaasd/internal/cluster"
@@ -54,16 +55,33 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	c.held = p.redirect(req)
 	if h.clustered() {
 		p.trackRejected(req)
-		p.awaitUpload(req)
-	} else if len(p.commits) > 0 {
-		c.reply.Wait = p.commits.Wait
 	}
+	p.awaitCommits(req)
 	if req.Acks == 0 {
 		c.exempt = true
 		c.reply.Close = p.failed // with acks=0, the only way to signal an error
 		return nil, nil
 	}
 	return p.resp, nil
+}
+
+// awaitCommits makes the response wait for the batches. A failure or timeout closes the connection,
+// because they may still be committed.
+//
+// A single node also waits with acks=0. That delays no further Produce request, but a Fetch
+// or ListOffsets on the same connection sees the records.
+func (p *produceCall) awaitCommits(req *message.ProduceRequest) {
+	commits, reply := p.commits, &p.c.reply
+	switch {
+	case len(commits) == 0, p.h.clustered() && req.Acks == 0:
+		return
+	case p.h.clustered():
+		deadline := p.c.now.Add(uploadTimeout(req.TimeoutMs))
+		reply.Wait = func(ctx context.Context) error { return commits.WaitUntil(ctx, deadline) }
+	default:
+		reply.Wait = commits.Wait
+	}
+	reply.Ready, reply.WaitBytes = commits.Done, commits.Bytes()
 }
 
 // newProduceResponse creates an entry for each partition of req. The entries share one
@@ -253,7 +271,7 @@ func (p *produceCall) append(b producedBatch) {
 func (p *produceCall) setResult(log *partition.Partition, out *message.ProduceResponsePartition, at storage.Appended, bad []record.RecordError, err error) {
 	if err == nil {
 		out.BaseOffset, out.LogAppendTimeMs, out.LogStartOffset = at.BaseOffset, at.AppendTime, at.LogStart
-		p.commits.Add(log, at)
+		p.commits.Add(log, at, p.partitions)
 		return
 	}
 	p.reject(log.TopicID(), out, err, bad)

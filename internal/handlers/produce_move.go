@@ -104,11 +104,12 @@ func (r *heldResponse) addHints() {
 
 var errMisdirected = kafka.Errorf(kafka.NotLeaderOrFollower, "the producer's previous batch was rejected and must be retried first")
 
-// hold replaces the call's reply, which must be encoded, and frees the request's frame.
+// hold replaces the call's reply, which must be encoded.
 func (r *heldResponse) hold(c *call) {
 	r.Frame = c.reply.Payload.(*codec.Frame)
 	c.reply.Payload = r
-	c.request.Keep(int64(heldBytesPerByte * r.Size()))
+	c.reply.Ready = nil
+	c.reply.WaitBytes += heldBytesPerByte * r.Size()
 	// The call is reused for the next request, so the wait must not refer to it.
 	header, route, translated, commit := c.header, c.route, c.translate(r.resp), c.reply.Wait
 	c.reply.Wait = func(ctx context.Context) error {
@@ -129,8 +130,8 @@ func (r *heldResponse) hold(c *call) {
 	}
 }
 
-// heldBytesPerByte is the approximate memory of a heldResponse for each encoded byte.
-const heldBytesPerByte = 4
+// heldBytesPerByte is the approximate memory of a heldResponse's message for each encoded byte.
+const heldBytesPerByte = 3
 
 func (r *heldResponse) wait(ctx context.Context) {
 	s := r.session

@@ -22,9 +22,6 @@ type RemoteStore interface {
 // defaultUploadTimeout applies to a request that has no timeout or has not been read.
 const defaultUploadTimeout = 30 * time.Second
 
-// producePartitionBytes is the approximate memory per partition of a pending response.
-const producePartitionBytes = 64
-
 // noWait turns a wait into a check.
 var noWait = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,21 +80,4 @@ func (c *call) admitGrowth(req *message.ProduceRequest) error {
 		return kafka.Errorf(kafka.NotEnoughReplicas, "this broker's upload buffers stayed full until the request timed out")
 	}
 	return nil
-}
-
-// awaitUpload makes the response wait for the commit, and frees the request's frame
-// meanwhile. A failure or timeout closes the connection, because the batches may still
-// be committed.
-func (p *produceCall) awaitUpload(req *message.ProduceRequest) {
-	if commits := p.commits; req.Acks != 0 && len(commits) > 0 {
-		deadline := p.c.now.Add(uploadTimeout(req.TimeoutMs))
-		p.c.reply.Wait = func(ctx context.Context) error { return commits.WaitUntil(ctx, deadline) }
-	}
-	if !p.failed { // error messages can be as large as the request
-		partitions := 0
-		for i := range req.TopicData {
-			partitions += len(req.TopicData[i].PartitionData)
-		}
-		p.c.request.Keep(int64(partitions * producePartitionBytes))
-	}
 }

@@ -188,8 +188,8 @@ func TestUnknownProduceOutcomeClosesConnection(t *testing.T) {
 			}
 			req := &server.Request{Frame: p.frame(kafka.KeyProduce, 12, produceTo("t", kafka.TopicID{}, 0, 1, batch("b"))), Received: time.Now()}
 			resp, err := p.session.Serve(t.Context(), req)
-			if err != nil || req.Frame != nil {
-				t.Fatalf("got error %v and a frame of %d bytes, want the frame to be freed", err, len(req.Frame))
+			if err != nil || resp.WaitBytes == 0 {
+				t.Fatalf("got error %v and a wait that holds %d bytes, want no error and some bytes", err, resp.WaitBytes)
 			}
 			if err := resp.Wait(t.Context()); !errors.Is(err, want) {
 				t.Errorf("%+v: got %v, want %v", fault, err, want)

@@ -2,8 +2,8 @@ package partition
 
 import (
 	"context"
-	"errors"
 	"time"
+	"unsafe"
 
 	"kaasd/internal/storage"
 )
@@ -17,41 +17,49 @@ type commit struct {
 	offset int64
 }
 
-// Add records an append to p. An append below the high watermark is already
-// committed and is skipped, so logs that commit on write cost no allocation.
-func (c *Commits) Add(p *Partition, a storage.Appended) {
-	if p.log.Offsets().HighWatermark < a.NextOffset {
-		*c = append(*c, commit{p.log, a.NextOffset})
+func (c commit) done() bool { return c.log.Offsets().HighWatermark >= c.offset }
+
+// Add records an append to p, which is one of about total. An append that is already committed
+// is skipped, so logs that commit on write cost no allocation.
+func (c *Commits) Add(p *Partition, a storage.Appended, total int) {
+	one := commit{p.log, a.NextOffset}
+	if one.done() {
+		return
 	}
+	if *c == nil {
+		*c = make(Commits, 0, total)
+	}
+	*c = append(*c, one)
 }
 
-// Wait blocks until all appends are committed. It waits for the logs concurrently
-// so that their fsyncs overlap. After an error the outcome is unknown.
+// Bytes returns the memory that c holds.
+func (c Commits) Bytes() int { return cap(c) * int(unsafe.Sizeof(commit{})) }
+
+// Done reports whether all appends are committed. It does not block.
+func (c Commits) Done() bool {
+	for _, one := range c {
+		if !one.done() {
+			return false
+		}
+	}
+	return true
+}
+
+// Wait blocks until all appends are committed. Each append has started its commit, so those
+// overlap. Appends that are already committed succeed even after ctx has ended, or after their
+// log has moved to another broker. After an error the outcome is unknown.
 func (c Commits) Wait(ctx context.Context) error {
-	if len(c) == 1 {
-		return c[0].log.Wait(ctx, c[0].offset)
-	}
-	done := make(chan error, len(c))
 	for _, one := range c {
-		go func() { done <- one.log.Wait(ctx, one.offset) }()
-	}
-	var err error
-	for range c {
-		err = errors.Join(err, <-done)
-	}
-	return err
-}
-
-// WaitUntil is Wait with a deadline, for a store that commits all of its logs together.
-// Appends that are already committed succeed even after the deadline, or after their
-// log has moved to another broker.
-func (c Commits) WaitUntil(ctx context.Context, deadline time.Time) error {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	for _, one := range c {
-		if err := one.log.Wait(ctx, one.offset); err != nil && one.log.Offsets().HighWatermark < one.offset {
+		if err := one.log.Wait(ctx, one.offset); err != nil && !one.done() {
 			return err
 		}
 	}
 	return nil
+}
+
+// WaitUntil is Wait with a deadline.
+func (c Commits) WaitUntil(ctx context.Context, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return c.Wait(ctx)
 }

@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,17 +11,30 @@ import (
 	"kaasd/internal/storage"
 )
 
-// slowLog has committed offset 0 and takes 100 ms to commit more.
+// slowLog has committed offset 0, and commits the next at a given time.
 type slowLog struct {
 	storage.Log
+	due time.Time
 	err error
 }
 
-func (slowLog) Offsets() storage.Offsets { return storage.Offsets{HighWatermark: 1} }
+func (l slowLog) Offsets() storage.Offsets {
+	if l.err == nil && !time.Now().Before(l.due) {
+		return storage.Offsets{HighWatermark: 2}
+	}
+	return storage.Offsets{HighWatermark: 1}
+}
 
 func (l slowLog) Wait(context.Context, int64) error {
-	time.Sleep(100 * time.Millisecond)
+	time.Sleep(time.Until(l.due))
 	return l.err
+}
+
+func TestCommitsWaitWithoutAllocating(t *testing.T) {
+	commits := slices.Repeat(Commits{{slowLog{}, 2}}, 50)
+	if got := testing.AllocsPerRun(10, func() { _ = commits.Wait(t.Context()) }); got != 0 {
+		t.Errorf("got %v allocations for 50 partitions, want 0, and so no goroutine", got)
+	}
 }
 
 func TestCommitsWait(t *testing.T) {
@@ -41,7 +55,11 @@ func TestCommitsWait(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var commits Commits
 				for _, log := range tt.logs {
-					commits.Add(&Partition{log: log}, storage.Appended{NextOffset: tt.nextOffset})
+					log.due = time.Now().Add(100 * time.Millisecond)
+					commits.Add(&Partition{log: log}, storage.Appended{NextOffset: tt.nextOffset}, len(tt.logs))
+				}
+				if got := commits.Done(); got != (tt.want == 0) {
+					t.Errorf("before the wait: got done = %t", got)
 				}
 				start := time.Now()
 				err := commits.Wait(t.Context())

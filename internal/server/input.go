@@ -2,9 +2,8 @@ package server
 
 // input is what has been read from a connection and not yet consumed. Its goroutine owns it.
 type input struct {
-	first, end int  // of the unconsumed bytes in buf
-	toDiscard  int  // bytes of a frame that will not be served, buffered or not
-	copyFrames bool // responses may be pipelined, so frames must not alias buf
+	first, end int // of the unconsumed bytes in buf
+	toDiscard  int // bytes of a frame that will not be served, buffered or not
 	buf        [readBufferSize]byte
 }
 

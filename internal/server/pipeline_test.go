@@ -4,11 +4,16 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kaasd/internal/ctxtime"
+	"kaasd/internal/server/mempool"
 )
 
 // produceFrame returns a frame with the Produce API key.
@@ -50,9 +55,6 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		c := r.pipe()
-		c.send(produceFrame("first")) // not pipelined, because its frame aliases the read buffer
-		h.commit <- nil
-		c.receive()
 		go func() {
 			for i := range 9 {
 				c.Write(produceFrame(string(rune('a'+i)) + strings.Repeat(" ", smallFrame)))
@@ -60,8 +62,8 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 			c.Write(framed([]byte{0, 3}))
 		}()
 		synctest.Wait()
-		if got := h.served.Load(); got != 7 {
-			t.Errorf("got %d requests served, want 1 finished, 5 pipelined and 1 blocked", got)
+		if got := h.served.Load(); got != 9 {
+			t.Errorf("got %d requests served, want all 9 of Produce", got)
 		}
 		for i := range 9 {
 			h.commit <- nil
@@ -73,81 +75,207 @@ func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
 			t.Errorf("got %x, want the other request's response", got)
 		}
 	})
-	if got := h.released.Load(); got != 11 {
-		t.Errorf("got %d payloads released, want 11", got)
+	if got := h.released.Load(); got != 10 {
+		t.Errorf("got %d payloads released, want 10", got)
 	}
 }
 
-func TestSmallResponsesGetALongPipelineWithinTheirMemory(t *testing.T) {
-	const each = 3 + sizeBytes + deliveryOverhead + smallFrame
-	for memory, want := range map[int64]int{64 << 20: maxSmallPipelined, 200 * each * smallPipelinedFraction: 5 + 200*2/3} {
-		h := newCommitHandler()
-		o := testOptions()
-		o.RequestMemory = memory
-		bubble(t, o, h, func(t *testing.T, r *testServer) {
-			h.commit = make(chan error)
-			for range 2 { // the second connection finds the memory free again
+// slowDisk commits in rounds of a fixed length. A request joins the next round to begin.
+type slowDisk struct {
+	handler
+	flush   time.Duration
+	oneWay  bool
+	served  atomic.Int32
+	flushes int
+	lastEnd time.Time // of the last round that a request has joined
+	mu      sync.Mutex
+}
+
+func newSlowDisk(flush time.Duration) *slowDisk {
+	d := &slowDisk{flush: flush}
+	d.serve = func(_ context.Context, r *Request) (Response, error) {
+		d.served.Add(1)
+		due := d.join()
+		resp := Response{
+			Ready: func() bool { return !time.Now().Before(due) },
+			Wait:  func(ctx context.Context) error { ctxtime.Sleep(ctx, time.Until(due)); return nil },
+		}
+		if !d.oneWay {
+			resp.Payload = &bytesPayload{bytes: framed(r.Frame[2:3])}
+		}
+		return resp, nil
+	}
+	return d
+}
+
+func (d *slowDisk) join() (due time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch now := time.Now(); {
+	case !now.Before(d.lastEnd):
+		d.lastEnd = now.Add(d.flush)
+		d.flushes++
+	case d.lastEnd.Sub(now) <= d.flush:
+		d.lastEnd = d.lastEnd.Add(d.flush)
+		d.flushes++
+	}
+	return d.lastEnd
+}
+
+// sendNumbered sends n Produce requests of about size bytes in the background.
+func (c *client) sendNumbered(n, size int) {
+	go func() {
+		for i := range n {
+			c.Write(produceFrame(string([]byte{byte(i)}) + strings.Repeat(" ", size)))
+		}
+	}()
+}
+
+func TestRequestsInFlightShareFlushes(t *testing.T) {
+	for name, tt := range map[string]struct {
+		requests, size int
+		oneWay         bool
+		wantServed     int32 // before the first flush ends
+		wantFlushes    int
+	}{
+		"small":  {requests: 5000, size: 10, wantServed: 5000, wantFlushes: 2},
+		"5 kB":   {requests: 200, size: 5000, wantServed: 200, wantFlushes: 2},
+		"acks=0": {requests: 200, size: 5000, oneWay: true, wantServed: 200, wantFlushes: 2},
+		"64 KiB": {requests: 100, size: 64 << 10, wantServed: 64 + 1, wantFlushes: 4},
+		"2 MiB":  {requests: 8, size: 2 << 20, wantServed: usualInFlight + 1, wantFlushes: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newSlowDisk(10 * time.Millisecond)
+			d.oneWay = tt.oneWay
+			bubble(t, testOptions(), d, func(t *testing.T, r *testServer) {
 				c := r.pipe()
-				c.send(produceFrame("first"))
-				h.commit <- nil
-				c.receive()
-				h.served.Store(0)
-				const requests = maxSmallPipelined + 10
-				go func() {
-					for i := range requests {
-						c.Write(produceFrame(string([]byte{byte(i)})))
-					}
-				}()
+				c.sendNumbered(tt.requests, tt.size)
 				synctest.Wait()
-				if got := int(h.served.Load()) - 1; got != want {
-					t.Errorf("with %d bytes: got %d pipelined responses, want %d", memory, got, want)
+				if got := d.served.Load(); got != tt.wantServed {
+					t.Errorf("got %d requests served during the first flush, want %d", got, tt.wantServed)
 				}
-				for i := range requests {
-					h.commit <- nil
-					if got := c.receive()[2]; got != byte(i) {
+				for i := 0; i < tt.requests && !tt.oneWay; i++ {
+					if got := c.receive()[0]; got != byte(i) {
 						t.Fatalf("response %d: got that of request %d", i, got)
 					}
 				}
-			}
-			synctest.Wait()
-			if got := r.smallPipelined.Load(); got != 0 {
-				t.Errorf("got %d bytes still borrowed, want 0", got)
-			}
+				time.Sleep(time.Second)
+				if d.flushes > tt.wantFlushes {
+					t.Errorf("got %d flushes, want at most %d", d.flushes, tt.wantFlushes)
+				}
+			})
 		})
 	}
 }
 
-func TestLongPipelinesLeaveMemoryForAnotherConnection(t *testing.T) {
-	h := newCommitHandler()
-	o := testOptions()
-	o.RequestMemory = 64 << 20
-	bubble(t, o, h, func(t *testing.T, r *testServer) {
-		h.commit = make(chan error)
-		defer close(h.commit)
-		var senders []func(requests int)
-		for range 3 {
-			c := r.pipe()
-			c.send(produceFrame("first"))
-			h.commit <- nil
-			c.receive()
-			senders = append(senders, func(requests int) {
-				for range requests {
-					c.Write(produceFrame("small"))
-				}
-			})
-		}
-		for _, backfill := range senders[:2] {
-			go backfill(maxSmallPipelined)
-			synctest.Wait()
-		}
-		h.served.Store(0)
-		const light = 50
-		go senders[2](light)
-		synctest.Wait()
-		if got := h.served.Load(); got != light {
-			t.Errorf("got %d requests of the light producer served, want %d", got, light)
+func TestReadyResponsesShareAWrite(t *testing.T) {
+	bubble(t, testOptions(), newSlowDisk(time.Second), func(t *testing.T, r *testServer) {
+		c := r.pipe()
+		c.sendNumbered(101, 10)
+		c.receive() // the first has a flush of its own
+		// A pipe has no vectored write, so the last one comes by itself.
+		if got, _ := c.Read(make([]byte, 1000)); got != 99*(sizeBytes+1) {
+			t.Errorf("got %d bytes in one write, want 99 responses", got)
 		}
 	})
+}
+
+func TestStalledDiskLeavesPipelineMemoryForLightClients(t *testing.T) {
+	const budget, each = 2 << 20, responseOverhead + 2*(sizeBytes+1)
+	d := newSlowDisk(5 * time.Second)
+	o := testOptions()
+	o.RequestMemory = budget * pipelinedFraction
+	bubble(t, o, d, func(t *testing.T, r *testServer) {
+		var clients []*client
+		served := func(tenant string, connections, requests int) int {
+			d.nextOwner.Store(&mempool.Owner{Tenant: tenant})
+			d.served.Store(0)
+			for range connections {
+				c := r.pipe()
+				clients = append(clients, c)
+				c.sendNumbered(requests, 5000)
+			}
+			synctest.Wait()
+			return int(d.served.Load())
+		}
+		backfill := served("crowd", 1, 2000)
+		if got := served("crowd", 1, 50); got != 50 {
+			t.Errorf("beside its tenant's backfill: got %d requests of a light producer served, want 50", got)
+		}
+		const crowd = 200
+		// Each connection also has a request that it does not pipeline.
+		if got, want := backfill+50+served("crowd", crowd, 20), budget*2/3/each+crowd+2; got > want {
+			t.Errorf("got %d requests of one tenant served, want at most %d", got, want)
+		}
+		if got := served("quiet", 1, 200); got != 200 {
+			t.Errorf("beside another tenant's crowd: got %d requests served, want 200", got)
+		}
+		if got := r.pools.produce.Stats().Used; got > (crowd+1)*each {
+			t.Errorf("got %d bytes of request memory held, want only those of %d responses", got, crowd+1)
+		}
+		for _, c := range clients {
+			c.Close()
+		}
+		time.Sleep(time.Minute)
+		if m := r.pipelined; m.free != budget || len(m.tenants) != 0 {
+			t.Errorf("afterwards: got %d bytes free and %d tenants, want %d and 0", m.free, len(m.tenants), budget)
+		}
+	})
+}
+
+func TestMinPipelinedNeedsNoMemory(t *testing.T) {
+	d := newSlowDisk(time.Second)
+	o := testOptions()
+	o.MinPipelined = 64
+	bubble(t, o, d, func(t *testing.T, r *testServer) {
+		r.pipelined.free = 0
+		r.pipe().sendNumbered(100, 10)
+		synctest.Wait()
+		if got := d.served.Load(); got != 64+1 {
+			t.Errorf("got %d requests served, want 64 pipelined and 1 blocked", got)
+		}
+	})
+}
+
+func TestOnlyOverlappingRequestsArePipelined(t *testing.T) {
+	var r *testServer
+	pipelined, commit := make(chan bool), make(chan struct{})
+	r = start(t, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		var done atomic.Bool
+		return Response{Payload: constant(framed(nil)), Ready: done.Load, Wait: func(context.Context) error {
+			pipelined <- r.connections()[0].pipeline.pending()
+			<-commit
+			done.Store(true)
+			return nil
+		}}, nil
+	}})
+	c := r.dial()
+	finish := func() {
+		commit <- struct{}{}
+		c.receive()
+		for r.connections()[0].pipeline.pending() {
+			runtime.Gosched()
+		}
+	}
+	c.send(produceFrame("lone"))
+	if <-pipelined {
+		t.Error("the first request left its goroutine")
+	}
+	c.send(produceFrame("overlaps"))
+	for !r.connections()[0].raw.HasInput() {
+		runtime.Gosched()
+	}
+	commit <- struct{}{}
+	c.receive()
+	for i := 1; i <= loneRequests+1; i++ {
+		if got, want := <-pipelined, i < loneRequests; got != want {
+			t.Errorf("request %d after an overlap: got pipelined = %t, want %t", i, got, want)
+		}
+		finish()
+		if i <= loneRequests {
+			c.send(produceFrame("lone"))
+		}
+	}
 }
 
 func TestOtherRequestsWaitForPipelinedResponses(t *testing.T) {
