@@ -23,7 +23,7 @@ UNIT      = $(filter-out $(HEAVY),$(filter kaasd/internal kaasd/internal/% kaasd
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build demo tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
+.PHONY: build demo tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-durable bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
@@ -41,6 +41,7 @@ fuzz:   ; scripts/fuzz.sh 30s
 vulncheck: ; scripts/vulncheck.sh $(ARCHIVES)
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
+bench-durable: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Durable -benchtime 1x -timeout 0 -v -args $(ARGS)
 bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run Workloads -cpu 1 -timeout 0 -v $(ARGS)
 bench-cluster: build $(if $(ARGS),,bench-model) ; scripts/install-stores.sh etcd minio && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
 cluster: build ; scripts/install-stores.sh etcd minio && $(GO) build -o dist/localcluster ./test/localcluster && exec dist/localcluster $(if $(ETCD_MEMBERS),-etcd $(ETCD_MEMBERS)) -- --quota-model=kafka $(ARGS)

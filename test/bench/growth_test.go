@@ -42,7 +42,6 @@ func BenchmarkGrowth(b *testing.B) {
 		{"partitions", 9000, (*growth).partitions},
 		{"connections", 1000, (*growth).connections},
 		{"groups", 1000, (*growth).groups},
-		{"thin-traffic", 1000, (*growth).thinTraffic},
 		{"users", 10_000, func(g *growth) { g.users("1GiB") }},
 		{"users-256MiB", 10_000, func(g *growth) { g.users("256MiB") }},
 		{"session", 1000, (*growth).session},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -128,4 +129,25 @@ func BlockDevice(f *os.File) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)), nil
+}
+
+// DiskRequests counts what a block device has completed.
+type DiskRequests struct{ Writes, Flushes int64 }
+
+// CountDiskRequests returns the totals of the device that holds dir.
+func CountDiskRequests(t testing.TB, dir string) DiskRequests {
+	t.Helper()
+	f, err := os.Open(dir)
+	Must(t, err)
+	defer f.Close()
+	device, err := BlockDevice(f)
+	Must(t, err)
+	stat, err := os.ReadFile(device + "/stat")
+	Must(t, err)
+	field := func(i int) int64 {
+		n, err := strconv.ParseInt(strings.Fields(string(stat))[i], 10, 64)
+		Must(t, err)
+		return n
+	}
+	return DiskRequests{Writes: field(4), Flushes: field(15)} // see the kernel's Documentation/block/stat.rst
 }

@@ -3,6 +3,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -20,8 +21,9 @@ import (
 
 var (
 	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup and accuracy")
-	brokerFlag   = flag.String("brokers", "kaasd,kafka", "comma-separated brokers; kaasd-os has log.flush=os, "+
-		"kaasd-cpu-turns has tenants.turns=cpu, kaasd-no-turns has tenants.turns=none, and 0.3.0 is that release")
+	brokerFlag   = flag.String("brokers", "", "comma-separated brokers, by default kaasd,kafka; kaasd-os has log.flush=os, "+
+		"kaasd-cpu-turns has tenants.turns=cpu, kaasd-no-turns has tenants.turns=none, and 0.3.0 is that release; "+
+		"BenchmarkDurable lists its own")
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
@@ -46,7 +48,7 @@ func BenchmarkCompare(b *testing.B) {
 	}
 	selected, err := regexp.Compile(*workloadFlag)
 	check(b, err)
-	names := strings.Split(*brokerFlag, ",")
+	names := strings.Split(cmp.Or(*brokerFlag, "kaasd,kafka"), ",")
 	if *baseline != "" {
 		names = slices.Insert(names, 1, "baseline")
 	}

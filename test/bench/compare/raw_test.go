@@ -109,12 +109,17 @@ func encodeBatch(values [][]byte, compressor kgo.Compressor) (encoded record.Bat
 	return encoded, size
 }
 
-// produceFrames returns one request for each partition.
+// produceFrames returns one request for each partition. A wide one also has the batch for the next partitions.
 func (t *target) produceFrames(batch []byte) (frames [][]byte) {
-	for p := range t.workload.partitions {
-		frames = append(frames, harness.Encode(&t.clientID, &kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
-			{Topic: t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p, Records: batch}}},
-		}}))
+	for first := range t.workload.partitions {
+		topic := kmsg.ProduceRequestTopic{Topic: t.topic}
+		for i := range max(1, t.workload.width) {
+			partition := (first + i) % t.workload.partitions
+			topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: partition, Records: batch})
+		}
+		frames = append(frames, harness.Encode(&t.clientID, &kmsg.ProduceRequest{
+			Version: produceVersion, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{topic},
+		}))
 	}
 	return frames
 }
@@ -206,7 +211,11 @@ func (t *target) onConnections(ctx context.Context, n int, work func(i int, c *r
 	for _, c := range conns {
 		latencies = append(latencies, c.latencies...)
 	}
-	return sample{elapsed: elapsed, p99: p99(latencies)}, err
+	s := sample{elapsed: elapsed, p99: p99(latencies)}
+	if len(latencies) > 0 {
+		s.p50 = latencies[len(latencies)/2] // p99 has sorted them
+	}
+	return s, err
 }
 
 func rawProduce(batchBytes, connections, window int) load {
@@ -257,7 +266,7 @@ func (t *target) repeatBatch(ctx context.Context, length time.Duration, batch []
 			if time.Since(start) > length || total.Load() > *maxMB*1e6 {
 				return nil
 			}
-			total.Add(int64(size))
+			total.Add(int64(size) * int64(max(1, t.workload.width)))
 			return frames[(i+n*connections)%len(frames)]
 		})
 	})

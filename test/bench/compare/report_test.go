@@ -100,13 +100,18 @@ func (w workloadResult) cell(broker string, metric func(sample) float64) string 
 	return fmt.Sprintf("%s (%.2fx)", number(v), v/kafka)
 }
 
+// label is the broker's name, with the number of its rounds if some failed.
+func (br brokerResult) label() string {
+	if len(br.samples) < *rounds {
+		return fmt.Sprintf("%s (%d of %d rounds)", br.name, len(br.samples), *rounds)
+	}
+	return br.name
+}
+
 func (w workloadResult) rows() (rows [][]string) {
 	label := w.name
 	for _, br := range w.brokers {
-		name := br.name
-		if len(br.samples) < *rounds {
-			name += fmt.Sprintf(" (%d of %d rounds)", len(br.samples), *rounds)
-		}
+		name := br.label()
 		cpu, p99 := w.cell(br.name, sample.cpuPerGB), w.cell(br.name, sample.p99Millis)
 		if w.rate > 0 {
 			rows = append(rows, []string{label, name, w.cell(br.name, sample.p50Millis), p99, w.spread(br.name, sample.p99Millis), cpu})

@@ -3,6 +3,7 @@
 package compare
 
 import (
+	"flag"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -10,6 +11,11 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/slowdisk"
+)
+
+var (
+	slowDiskMB = flag.Int("slow-disk-mb", slowdisk.BytesPerSecond/1e6, "megabytes per second of the slow disk")
+	flushTime  = flag.Duration("flush", 0, "time that the slow disk and the cloud volume take for a flush")
 )
 
 // slowDisk measures a quiet tenant while others, without a limit, ask for more than the disk gives.
@@ -58,6 +64,7 @@ func (w slowDisk) measure(b *testing.B, env *environment, name string) (cells []
 	}
 	br := env.startWithPools(b, name, filepath.Join(disk.Dir, "data"))
 	w.teams.Address = br.address
+	w.teams.DiskSpeed = *slowDiskMB * 1e6
 	w.teams.CreateTopics(b)
 	if w.teams.Replay {
 		w.teams.Fill(b, *rateLength)
@@ -85,16 +92,21 @@ func (e *environment) startWithPools(b *testing.B, name, dataDir string) *broker
 	if name == "kafka" {
 		return e.startKafka(b, "log.dirs="+dataDir)
 	}
-	node := harness.NewBroker(e.binaries[name], dataDir, append(slowdisk.PoolFlags(b), variants[name]...)...)
+	return startWithDefaults(b, name, e.binaries[name], dataDir, append(slowdisk.PoolFlags(b), variants[name]...))
+}
+
+// startWithDefaults runs a kaasd until b ends. Unlike launch, it sets nothing to match Kafka.
+func startWithDefaults(b *testing.B, name, binary, dataDir string, flags []string) *broker {
+	node := harness.NewBroker(binary, dataDir, flags...)
 	check(b, node.Start())
 	b.Cleanup(node.Kill)
-	return &broker{Process: node.Process, name: name, address: node.Address}
+	return &broker{Process: node.Process, name: name, address: node.Address, dataDir: dataDir}
 }
 
 // round returns the figures of slowDiskColumns. Kafka promises no time in which it syncs.
 func (w slowDisk) round(b *testing.B, disk *slowdisk.Disk, syncs bool) []float64 {
 	disk.Evict("data/busy-*/*.log")
-	disk.Slow()
+	disk.SlowWithFlushes(w.teams.DiskSpeed, *flushTime)
 	defer disk.Fast()
 	load := w.teams.Start(b)
 	time.Sleep(*rateLength)

@@ -23,13 +23,15 @@ type sample struct {
 	round    int
 	bytes    int64 // before compression
 	elapsed  time.Duration
-	p50      time.Duration // 0 if the client is saturated
+	p50      time.Duration // 0 if the client reports none
 	p99      time.Duration // 0 if the client reports no latency
 	cpu      time.Duration // of the broker, without compiler
 	compiler time.Duration // CPU time of the JIT compiler
 	clients  time.Duration // CPU time of the clients; only of the shared broker
 	requests [2]int64      // of each busy tenant; only of a bystander
 	stolen   int           // percent of the cores' time that a virtual machine's host has taken; only of a bystander
+	writes   int64         // requests to the disk; only of BenchmarkDurable
+	flushes  int64         // likewise
 }
 
 func p99(latencies []time.Duration) time.Duration {
@@ -44,13 +46,14 @@ type workload struct {
 	name       string
 	run        load
 	partitions int32
-	rate       int  // MB/s, or 0 if the client sends as fast as it can
-	fillBatch  int  // if set, the topic is filled with batches of this size first
-	keepTopic  bool // all rounds use one topic
-	light      bool // stores little data
-	secure     bool // TLS and SCRAM-SHA-512
-	quotas     bool // quotas are checked but not reached
-	authorizer bool // ACLs and user quotas are enforced
+	width      int32 // partitions in each raw request; 0 means 1
+	rate       int   // MB/s, or 0 if the client sends as fast as it can
+	fillBatch  int   // if set, the topic is filled with batches of this size first
+	keepTopic  bool  // all rounds use one topic
+	light      bool  // stores little data
+	secure     bool  // TLS and SCRAM-SHA-512
+	quotas     bool  // quotas are checked but not reached
+	authorizer bool  // ACLs and user quotas are enforced
 
 	deleteBytes int64 // of another topic, during each measured round
 }

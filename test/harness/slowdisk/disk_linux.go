@@ -20,6 +20,9 @@ const (
 	OperationsPerSecond = 3000
 )
 
+// CloudBytesPerSecond is the speed of a common cloud volume, such as gp3.
+const CloudBytesPerSecond = 125_000_000
+
 var mkfsArguments = map[string]string{
 	"ext4": "-b 4096 -T largefile -E nodiscard,assume_storage_prezeroed=1",
 	"xfs":  "-K -s size=4096",
@@ -103,11 +106,25 @@ func (d *Disk) LimitDirtyPages(bytes int) {
 	harness.Must(d.t, os.WriteFile(filepath.Join(d.device, "bdi/max_bytes"), fmt.Append(nil, bytes), 0))
 }
 
+// LeaveFree allocates all other space to a file. The server keeps each block that was ever written
+// in memory, so a long run must make the file system reuse its blocks.
+func (d *Disk) LeaveFree(bytes int64) {
+	var stat unix.Statfs_t
+	harness.Must(d.t, unix.Statfs(d.Dir, &stat))
+	length := int64(stat.Bavail)*int64(stat.Bsize) - bytes
+	harness.Run(d.t, harness.Command("fallocate", "--length", fmt.Sprint(length), filepath.Join(d.Dir, "filler")))
+}
+
 // Slow applies the limits.
 func (d *Disk) Slow() { d.SlowTo(BytesPerSecond) }
 
 // SlowTo is Slow with another speed.
-func (d *Disk) SlowTo(bytesPerSecond int) { d.set(state{BytesPerSecond: bytesPerSecond}) }
+func (d *Disk) SlowTo(bytesPerSecond int) { d.SlowWithFlushes(bytesPerSecond, 0) }
+
+// SlowWithFlushes is SlowTo for a disk that serves nothing else while it flushes its cache.
+func (d *Disk) SlowWithFlushes(bytesPerSecond int, flushTime time.Duration) {
+	d.set(state{BytesPerSecond: bytesPerSecond, FlushTime: flushTime})
+}
 
 // Fast lifts the limits, and restores the power.
 func (d *Disk) Fast() { d.set(state{}) }

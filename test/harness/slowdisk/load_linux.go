@@ -1,6 +1,7 @@
 package slowdisk
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -49,7 +50,11 @@ type Teams struct {
 	Partitions int32    // of each neighbor
 	Writers    []string // Busy, Second, or both
 	Replay     bool     // Busy reads what Fill has written
+	DiskSpeed  int      // bytes per second; 0 means BytesPerSecond
 }
+
+// demand returns the bytes per second that a neighbor asks for.
+func (teams Teams) demand() int { return 2 * cmp.Or(teams.DiskSpeed, BytesPerSecond) }
 
 // CreateTopics returns when every partition has stored a record.
 func (teams Teams) CreateTopics(t testing.TB) {
@@ -68,7 +73,7 @@ func (teams Teams) CreateTopics(t testing.TB) {
 func (teams Teams) Fill(t testing.TB, length time.Duration) {
 	conn := teams.dial(t, Busy)
 	defer conn.Close()
-	for i := range int32(2 * length.Seconds() * BytesPerSecond / busyBatchBytes) {
+	for i := range int32(length.Seconds() * float64(teams.demand()) / busyBatchBytes) {
 		harness.Must(t, produce(conn, Busy, i%connections, make([]byte, busyBatchBytes)))
 	}
 }
@@ -157,7 +162,7 @@ func (l *Load) repeat(t testing.TB, team, topic string, pause time.Duration, sen
 			}
 			r.At = time.Now()
 			r.Wait = r.At.Sub(start)
-			due = due.Add(time.Duration(r.Bytes) * connections * time.Second / (2 * BytesPerSecond))
+			due = due.Add(time.Duration(r.Bytes) * connections * time.Second / time.Duration(l.teams.demand()))
 			l.mu.Lock()
 			l.responses[topic] = append(l.responses[topic], r)
 			l.mu.Unlock()

@@ -48,8 +48,9 @@ func mark(number int) []byte {
 
 // state is what the test sets. The server answers each one with the arrival times of the marks.
 type state struct {
-	BytesPerSecond int  // 0 for no limit
-	Off            bool // writes succeed, but are not stored
+	BytesPerSecond int           // 0 for no limit
+	FlushTime      time.Duration // of each flush of the disk's cache
+	Off            bool          // writes succeed, but are not stored
 }
 
 type server struct {
@@ -124,7 +125,10 @@ func (s *server) answer(op uint32, in []byte) ([]byte, unix.Errno) {
 		return words(0, 0, directIO, 0), 0
 	case opStatfs:
 		return make([]byte, 80), 0
-	case opRelease, opFsync, opFlush:
+	case opRelease, opFlush:
+		return nil, 0
+	case opFsync:
+		s.flush()
 		return nil, 0
 	case opRead:
 		return s.reach(in), 0
@@ -158,6 +162,17 @@ func (s *server) reach(in []byte) []byte {
 		time.Sleep(time.Until(s.freeAt))
 	}
 	return s.image[min(offset, imageBytes):min(offset+uint64(size), imageBytes)]
+}
+
+// flush takes as long as a flush of the disk's cache. The loop device sends it as an fsync of the image.
+func (s *server) flush() {
+	s.mu.Lock()
+	length := s.state.FlushTime
+	s.mu.Unlock()
+	if length > 0 {
+		time.Sleep(length)
+		s.freeAt = time.Now()
+	}
 }
 
 func (s *server) store(blocks, data []byte) {
