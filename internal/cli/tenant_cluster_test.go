@@ -18,7 +18,7 @@ import (
 func TestTeamSeesTheFairLimitOfItsFullestBroker(t *testing.T) {
 	t.Parallel()
 	b := newSharedDir(t)
-	c := brokertest.StartCluster(t, 3, initialized(t, b.dir), func(c *broker.Config) { c.Network.MaxConnections = 31 })
+	c := brokertest.StartCluster(t, 3, initialized(t, b.dir), func(c *broker.Config) { c.Properties["max.connections"] = "31" })
 	b.address = c.Broker(2).SASL
 	b.connect() // a second tenant turns the fair limit on
 	shop := b.createTenant("shop", "--max-connections 1000")

@@ -235,6 +235,7 @@ func TestBrokerSettings(t *testing.T) {
 		Groups: GroupSettings{MinSession: 6 * time.Second, MaxSession: 30 * time.Minute, InitialDelay: 3 * time.Second, MaxSize: math.MaxInt32,
 			Retention: 7 * 24 * time.Hour, RetentionInterval: 10 * time.Minute, MaxMetadata: 4096},
 		Transactions:   TransactionSettings{TimeoutInterval: 10 * time.Second, MaxTimeout: 15 * time.Minute, ExpirationInterval: time.Hour, Expiration: 7 * 24 * time.Hour},
+		MaxConnections: math.MaxInt32, MaxConnectionsPerIP: math.MaxInt32,
 		ConnectionRate: math.MaxInt32, ConnectionRates: map[string]int64{}}
 	if diff := cmp.Diff(want, s.Image().Broker); diff != "" {
 		t.Error(diff)

@@ -28,12 +28,14 @@ type TopicSettings struct {
 
 // BrokerSettings holds the broker's effective configs in parsed form.
 type BrokerSettings struct {
-	NumPartitions     int32
-	ReplicationFactor int16
-	AutoCreateTopics  bool
-	DeleteTopics      bool
-	FetchMaxBytes     int
-	ValidateRecords   bool // log.validate.records
+	NumPartitions       int32
+	ReplicationFactor   int16
+	AutoCreateTopics    bool
+	DeleteTopics        bool
+	FetchMaxBytes       int
+	ValidateRecords     bool // log.validate.records
+	MaxConnections      int  // max.connections
+	MaxConnectionsPerIP int  // max.connections.per.ip
 	// ConnectionRate is max.connection.creation.rate. ConnectionRates holds the same
 	// limit by listener name.
 	ConnectionRate  int64
@@ -113,16 +115,18 @@ func (m *Image) flush(messages, ms int64) storage.Flush {
 func (m *Image) brokerSettings() BrokerSettings {
 	text := m.BrokerValue
 	return BrokerSettings{
-		NumPartitions:     int32(parseLong(text("num.partitions"))),
-		ReplicationFactor: int16(parseLong(text("default.replication.factor"))),
-		AutoCreateTopics:  text("auto.create.topics.enable") == "true",
-		DeleteTopics:      text("delete.topic.enable") == "true",
-		FetchMaxBytes:     int(parseLong(text("fetch.max.bytes"))),
-		ValidateRecords:   text("log.validate.records") == "true",
-		ConnectionRate:    parseLong(text("max.connection.creation.rate")),
-		ConnectionRates:   m.connectionRates(),
-		Groups:            m.groupSettings(),
-		Transactions:      m.transactionSettings(),
+		NumPartitions:       int32(parseLong(text("num.partitions"))),
+		ReplicationFactor:   int16(parseLong(text("default.replication.factor"))),
+		AutoCreateTopics:    text("auto.create.topics.enable") == "true",
+		DeleteTopics:        text("delete.topic.enable") == "true",
+		FetchMaxBytes:       int(parseLong(text("fetch.max.bytes"))),
+		ValidateRecords:     text("log.validate.records") == "true",
+		MaxConnections:      int(parseLong(text("max.connections"))),
+		MaxConnectionsPerIP: int(parseLong(text("max.connections.per.ip"))),
+		ConnectionRate:      parseLong(text("max.connection.creation.rate")),
+		ConnectionRates:     m.connectionRates(),
+		Groups:              m.groupSettings(),
+		Transactions:        m.transactionSettings(),
 	}
 }
 

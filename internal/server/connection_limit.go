@@ -1,8 +1,11 @@
 package server
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
+
+	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
 )
@@ -26,13 +29,13 @@ var (
 )
 
 const (
+	// unsetConnections is the default of max.connections and max.connections.per.ip.
+	unsetConnections = math.MaxInt32
 	// minConnections are allowed regardless of ConnectionMemory.
 	minConnections = 64
 	// settleTime is the age at which any request shows how a connection is used.
 	settleTime = 30 * time.Second
 )
-
-func (o Options) hasMaxConnections() bool { return o.MaxConnections != DefaultOptions().MaxConnections }
 
 func (o Options) connectionCost() connectionCost {
 	if o.tlsListeners() > 0 {
@@ -41,19 +44,23 @@ func (o Options) connectionCost() connectionCost {
 	return plaintextCost
 }
 
-// connectionsAt returns max.connections if set, and otherwise the number of that size that fits in ConnectionMemory.
-func (o Options) connectionsAt(bytes int64) int {
-	if o.hasMaxConnections() || o.ConnectionMemory == 0 {
-		return o.MaxConnections
+// connectionsAt returns maxConnections if set, and otherwise the number of that size that fits in ConnectionMemory.
+func (o Options) connectionsAt(bytes int64, maxConnections int) int {
+	if maxConnections != unsetConnections || o.ConnectionMemory == 0 {
+		return maxConnections
 	}
-	return int(min(max(o.ConnectionMemory/bytes, minConnections), int64(o.MaxConnections)))
+	return int(min(max(o.ConnectionMemory/bytes, minConnections), unsetConnections))
 }
 
 // connectionLimit is the current limit on open connections.
 type connectionLimit struct {
-	growth atomic.Int64 // the sum of conn.growth
+	growth  atomic.Int64 // the sum of conn.growth
+	ceiling atomic.Int64 // upper bound of current, from max.connections, memory and file descriptors
 
 	// Guarded by Server.mu.
+	total       int    // max.connections
+	perIP       int    // max.connections.per.ip
+	descriptors uint64 // the process's limit on file descriptors; 0 if unknown
 	current     int
 	collections uint64 // of the Headroom that current is from
 }
@@ -77,11 +84,40 @@ func (c *conn) expectGrowth(bytes int64) {
 	c.growth = bytes
 }
 
+// SetConnectionLimits replaces max.connections and max.connections.per.ip for new connections (KIP-308).
+// It closes no connection.
+func (s *Server) SetConnectionLimits(total, perIP int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.connLimit.perIP = perIP
+	if total != s.connLimit.total {
+		s.connLimit.total = total
+		s.resetConnectionLimit()
+	}
+}
+
+// resetConnectionLimit derives the limit anew, without waiting for a collection. The caller holds mu.
+func (s *Server) resetConnectionLimit() {
+	l := &s.connLimit
+	ceiling := s.options.connectionsAt(s.options.connectionCost().fresh, l.total)
+	if l.descriptors > 0 {
+		ceiling = min(ceiling, connectionsForDescriptors(l.descriptors))
+	}
+	if ceiling < l.total && l.total != unsetConnections {
+		s.log.Warn("file descriptor limit is too low for max.connections; raise it with ulimit -n or LimitNOFILE",
+			zap.Int("max.connections", l.total), zap.Int("connections", ceiling), zap.Uint64("descriptors", l.descriptors))
+	}
+	l.ceiling.Store(int64(ceiling))
+	l.current = 0
+	s.updateConnectionLimit()
+}
+
 // updateConnectionLimit does nothing unless there was a collection. The caller holds mu.
 func (s *Server) updateConnectionLimit() {
 	l, cost := &s.connLimit, s.options.connectionCost()
-	next := s.maxConns
-	if always := s.options.connectionsAt(cost.full); always < s.maxConns && s.options.Headroom != nil {
+	ceiling := int(l.ceiling.Load())
+	next := ceiling
+	if always := s.options.connectionsAt(cost.full, l.total); always < ceiling && s.options.Headroom != nil {
 		headroom := s.options.Headroom()
 		if l.current > 0 && headroom.Collections == l.collections {
 			return
@@ -90,7 +126,7 @@ func (s *Server) updateConnectionLimit() {
 		fit := len(s.conns) + int((headroom.Bytes-l.growth.Load())/cost.full)
 		// If the heap grows beside a tenant's crowd, the others must still get in. This takes from the last fifth.
 		forSmallTenants := min(l.current, len(s.conns)+always/20)
-		next = min(max(fit, always, forSmallTenants), s.maxConns)
+		next = min(max(fit, always, forSmallTenants), ceiling)
 	}
 	if next != l.current && s.options.OnConnectionLimit != nil {
 		s.options.OnConnectionLimit(next)

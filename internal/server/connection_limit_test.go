@@ -27,15 +27,15 @@ func TestConnectionsFitIntoMemory(t *testing.T) {
 		{withTLS, 224 << 20, 100_000, 100_000},
 		{plain, 224 << 20, 10, 10},
 	} {
-		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2, MaxConnections: c.configured}
-		if got := o.connectionsAt(o.connectionCost().fresh); got != c.want {
+		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2}
+		if got := o.connectionsAt(o.connectionCost().fresh, c.configured); got != c.want {
 			t.Errorf("%d listeners, %d bytes, max.connections %d: got %d, want %d", len(c.listeners), c.memory, c.configured, got, c.want)
 		}
 	}
 	o := testOptions()
 	o.ConnectionMemory = 1
-	if r := start(t, o, &handler{serve: echo}); r.maxConns != minConnections {
-		t.Errorf("got a limit of %d connections with a tiny budget, want %d", r.maxConns, minConnections)
+	if r := start(t, o, &handler{serve: echo}); r.connLimit.ceiling.Load() != minConnections {
+		t.Errorf("got a limit of %d connections with a tiny budget, want %d", r.connLimit.ceiling.Load(), minConnections)
 	}
 }
 
@@ -107,6 +107,19 @@ func TestConnectionsAreAdmittedWhileTheyFit(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestChangedMaxConnectionsNeedsNoCollection(t *testing.T) {
+	withCrowdedServer(t, unsetConnections, func(t *testing.T, s *crowdedServer) {
+		s.collect(170)
+		s.wantLimit(170, "by default")
+		s.SetConnectionLimits(280, unsetConnections)
+		s.wantLimit(280, "above what the memory allows")
+		s.SetConnectionLimits(5, unsetConnections)
+		s.wantLimit(5, "lowered")
+		s.SetConnectionLimits(unsetConnections, unsetConnections)
+		s.wantLimit(170, "lifted")
+	})
 }
 
 func TestFallingLimitLeavesAFewConnectionsOnce(t *testing.T) {

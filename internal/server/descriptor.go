@@ -21,11 +21,10 @@ func (s *Server) applyDescriptorLimit() {
 		}
 	}
 	s.closeQueue.capacity = closeQueueCapacity(limit.Cur)
-	s.maxConns = min(s.maxConns, connectionsForDescriptors(limit.Cur))
-	if s.maxConns < s.options.MaxConnections && s.options.hasMaxConnections() {
-		s.log.Warn("file descriptor limit is too low for max.connections; raise it with ulimit -n or LimitNOFILE",
-			zap.Int("max.connections", s.options.MaxConnections), zap.Int("connections", s.maxConns), zap.Uint64("descriptors", limit.Cur))
-	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.connLimit.descriptors = limit.Cur
+	s.resetConnectionLimit()
 }
 
 const minCloseQueue = 16

@@ -130,7 +130,7 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	n := min(10_000, r.maxConns-16, int(min(limit.Cur, 1<<20))-128)
+	n := min(10_000, int(r.connLimit.ceiling.Load())-16, int(min(limit.Cur, 1<<20))-128)
 	before := resident(t)
 	startClients(t, "idle", n, r.Listeners()[0].Address)
 	perConnection := (resident(t) - before) / n

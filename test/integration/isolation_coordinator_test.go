@@ -139,7 +139,7 @@ func TestLeakedCoordinatorStateLeavesRoomForOthers(t *testing.T) {
 
 func TestLeakedConnectionsLeaveRoomForOthers(t *testing.T) {
 	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
-		f := startTwoTenants(t, brokers, "", func(c *broker.Config) { c.Network.MaxConnections = 200 })
+		f := startTwoTenants(t, brokers, "", func(c *broker.Config) { c.Properties["max.connections"] = "200" })
 		holder := tenant.Name{User: alice.name}
 		for round := range 2 {
 			if round > 0 {

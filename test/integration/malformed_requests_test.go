@@ -165,8 +165,8 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 func TestConnectionLimits(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]func(*broker.Config){
-		"total":       func(c *broker.Config) { c.Network.MaxConnections = 3 },
-		"per address": func(c *broker.Config) { c.Network.MaxConnectionsPerIP = 3 },
+		"total":       func(c *broker.Config) { c.Properties["max.connections"] = "3" },
+		"per address": func(c *broker.Config) { c.Properties["max.connections.per.ip"] = "3" },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := brokertest.Start(t, limit)

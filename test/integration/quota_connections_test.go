@@ -125,6 +125,58 @@ func TestIPQuotaSurvivesRestart(t *testing.T) {
 	}
 }
 
+// alterBrokerConfig sets a dynamic config of a broker, or of all for "". A nil value deletes it.
+func (p *rawClient) alterBrokerConfig(broker, name string, value *string) {
+	p.t.Helper()
+	config := message.IncrementalAlterConfigsConfig{Name: name, Value: value}
+	if value == nil {
+		config.ConfigOperation = 1
+	}
+	resp := call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{
+		Resources: []message.IncrementalAlterConfigsResource{{
+			ResourceType: 4, ResourceName: broker, Configs: []message.IncrementalAlterConfigsConfig{config},
+		}},
+	})
+	if got := resp.Responses[0]; got.ErrorCode != kafka.NoError {
+		p.t.Fatalf("%s %s", got.ErrorCode, deref(got.ErrorMessage))
+	}
+}
+
+func TestConnectionLimitsAreDynamic(t *testing.T) {
+	t.Parallel()
+	for _, property := range []string{"max.connections", "max.connections.per.ip"} {
+		t.Run(property, func(t *testing.T) {
+			t.Parallel()
+			dataDir := withTempDataDir(t)
+			b := brokertest.Start(t, dataDir)
+			expect := func(want bool, when string) {
+				t.Helper()
+				if got := connectionAccepted(t, b.Plain); got != want {
+					t.Fatalf("%s: got accepted %t, want %t", when, got, want)
+				}
+			}
+			admin := dial(t, b.Plain)
+			other := dial(t, b.Plain)
+			other.versions()
+			admin.alterBrokerConfig("", property, ptr("1"))
+			expect(false, "above the default of all brokers")
+			other.versions() // open connections stay
+			admin.alterBrokerConfig("1", property, ptr("6"))
+			expect(true, "below the broker's own limit")
+			admin.alterBrokerConfig("1", property, nil)
+			expect(false, "without the broker's own limit")
+
+			b.Stop()
+			b = brokertest.Start(t, dataDir)
+			admin = dial(t, b.Plain)
+			admin.versions()
+			expect(false, "after a restart")
+			admin.alterBrokerConfig("", property, nil)
+			expect(true, "without a limit")
+		})
+	}
+}
+
 // Broker and listener connection rates delay connections and never reject them. They are
 // dynamic configs and survive a restart.
 func TestBrokerConnectionRate(t *testing.T) {
@@ -136,16 +188,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 			dataDir := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, dataDir)
 			p := dial(t, b.Plain)
-			alter := func(op int8, value *string) {
-				t.Helper()
-				resp := call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{{
-					ResourceType: 4, ResourceName: "1", Configs: []message.IncrementalAlterConfigsConfig{{Name: property, ConfigOperation: op, Value: value}},
-				}}})
-				if got := resp.Responses[0]; got.ErrorCode != kafka.NoError {
-					t.Fatalf("%s %s", got.ErrorCode, deref(got.ErrorMessage))
-				}
-			}
-			alter(0, ptr(fmt.Sprint(rate)))
+			p.alterBrokerConfig("1", property, ptr(fmt.Sprint(rate)))
 			expectDelayed := func(b *brokertest.Broker) {
 				t.Helper()
 				startTime := time.Now()
@@ -163,7 +206,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 			b = brokertest.Start(t, kafkaModel, dataDir)
 			expectDelayed(b)
 			p = dial(t, b.Plain)
-			alter(1, nil)
+			p.alterBrokerConfig("1", property, nil)
 			startTime := time.Now()
 			for range 100 {
 				if !connectionAccepted(t, b.Plain) {

@@ -20,13 +20,12 @@ import (
 func TestDescribeStaticBrokerConfigs(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) {
-		c.Network.MaxConnections = 77
 		c.Access = config.Access{Enabled: true, AllowEveryoneIfNoACL: true}
 		c.Delegation.SecretKey = "a secret of more than thirty-two bytes"
 		c.Quota.Windows.Num, c.Quota.Windows.MutationSize = 5, 3*time.Second
 		c.TLS.MinVersion = "1.3"
 		c.ListenerSASLMechanisms = map[string][]string{"SASL_PLAINTEXT": {"SCRAM-SHA-256"}}
-		c.Properties = map[string]string{"num.partitions": "3"}
+		c.Properties = map[string]string{"num.partitions": "3", "max.connections": "77"}
 	})
 	configs, err := kadm.NewClient(newClient(t, b.Plain)).DescribeBrokerConfigs(t.Context(), 1)
 	if err != nil {
