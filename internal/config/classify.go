@@ -28,9 +28,15 @@ func (l *loader) classify(entries []entry) {
 }
 
 var (
-	propertyKey = regexp.MustCompile(`^([a-z][a-z0-9]*(\.[\w-]+)+|port)$`)
+	propertyKey = regexp.MustCompile(`^[a-z][a-z0-9]*(\.[\w-]+)+$`)
 	yamlKey     = regexp.MustCompile(`^\pL[\pL\w.-]*$`)
 )
+
+// undottedKeys are names that guides print beside a broker's settings: those of clients, connectors, Kafka's
+// tools and ZooKeeper. JAAS options such as username are left out, because they show a broken line.
+var undottedKeys = strings.Fields(`port acks retries debug name topic topics partitions replicas
+	bootstrap-server broker-list replication-factor zookeeper
+	clientPort dataDir dataLogDir initLimit maxClientCnxns syncLimit tickTime`)
 
 // isPlausibleKey reports whether an unrecognized file key is safe to print. When
 // a continued line loses its backslash, a password or PEM data parses as a key.
@@ -40,7 +46,8 @@ func isPlausibleKey(e entry) bool {
 	}
 	_, known := findRule(e.name)
 	known = known || strings.HasPrefix(e.name, listenerPrefix) || strings.HasPrefix(e.name, "confluent.")
-	return propertyKey.MatchString(e.name) && (known || e.text != "")
+	isName := propertyKey.MatchString(e.name) || slices.Contains(undottedKeys, e.name)
+	return isName && (known || e.text != "")
 }
 
 func (l *loader) classifyKafkaEntry(e entry, x index) {
