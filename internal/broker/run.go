@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/input/watch"
 )
 
 // service is a part of the broker that runs until its context is canceled.
@@ -117,7 +119,11 @@ func (b *Broker) serve(ctx context.Context) error {
 	if !ready {
 		return failed.err
 	}
-	b.log.Error("broker component stopped unexpectedly", zap.String("room", failed.name), zap.Error(failed.err))
+	if errors.Is(failed.err, watch.ErrReplacedMount) {
+		b.log.Error("stopping, because removed users could still log in", zap.Error(failed.err))
+		return failed.err
+	}
+	b.log.Error("broker component stopped unexpectedly", zap.String("component", failed.name), zap.Error(failed.err))
 	return failed
 }
 

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,15 +24,25 @@ type Mount struct {
 	name string // of the source, without its directory, which may move with the file in it
 }
 
-// CheckMount logs a warning if the file at path is a mount point. The path may be empty.
-func CheckMount(path string, log *zap.Logger) Mount {
+// ErrReplacedMount is the cause of each error of a Mount.
+var ErrReplacedMount = errors.New("is mounted alone, and was replaced or removed outside the container")
+
+func mountAt(path string) Mount {
 	source := mountSource(path)
 	if source == "" {
 		return Mount{}
 	}
-	log.Warn("file is mounted alone, so a new copy that replaces it will not be loaded (mount its directory instead)",
-		zap.String("file", path))
 	return Mount{path: path, name: filepath.Base(source)}
+}
+
+// CheckMount logs a warning if the file at path is a mount point. The path may be empty.
+func CheckMount(path string, log *zap.Logger) Mount {
+	m := mountAt(path)
+	if m != (Mount{}) {
+		log.Warn("file is mounted alone, so a new copy that replaces it will not be loaded (mount its directory instead)",
+			zap.String("file", path))
+	}
+	return m
 }
 
 // Err returns an error if the source has been replaced, deleted or renamed. Editors that keep
@@ -44,8 +55,8 @@ func (m Mount) Err() error {
 	if filepath.Base(source) == m.name && !strings.HasSuffix(source, deletedSuffix) {
 		return nil
 	}
-	return fmt.Errorf("%s is mounted alone, and was replaced or removed outside the container "+
-		"(restart the container to load the new file, and mount its directory instead)", m.path)
+	return fmt.Errorf("%s %w (restart the container to load the new file, and mount its directory instead)",
+		m.path, ErrReplacedMount)
 }
 
 // mountSource returns what is mounted at path, or "" if nothing is or the system does not say.

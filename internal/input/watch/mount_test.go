@@ -1,6 +1,8 @@
 package watch
 
 import (
+	"context"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -62,6 +64,48 @@ func TestReplacedMountFailsReloads(t *testing.T) {
 			write(t, dir+"/cert", "renewed")
 			if got := r.Reload(TriggerSignal); (got.Outcome == Failed) != c.fails || string(cert) != "renewed" {
 				t.Errorf("%s: got %q with %q, want the other file renewed, and failure: %t", c.name, got, cert, c.fails)
+			}
+		})
+	}
+}
+
+func TestReplacedMountOfLoginsEndsRun(t *testing.T) {
+	defer func(path string) { mountTable = path }(mountTable)
+	for after, want := range map[string]error{
+		"/host/users":          nil,
+		"/moved/users":         nil,
+		"/host/users//deleted": ErrReplacedMount,
+		"/host/users~":         ErrReplacedMount,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir, err := filepath.EvalSymlinks(t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			path := dir + "/users"
+			mountTable = dir + "/mountinfo"
+			write(t, mountTable, "2 1 8:1 /host/users "+path+" rw\n")
+			write(t, path, "old")
+			var users []byte
+			load := func(a Attempt) (changed bool, detail string, err error) {
+				users, err = a.Read(path, 100)
+				return true, "", err
+			}
+			core, logs := observer.New(zap.WarnLevel)
+			source := Source{Name: "test", File: path, Metrics: NewMetrics(nil, "test", "test"), HoldsLogins: true, Load: load}
+			r, err := NewReloader(source, Options{PollInterval: time.Second, PollOnly: true}, zap.New(core))
+			if err != nil || logs.Len() > 0 {
+				t.Fatalf("got %v and %v, want a start without a warning", err, logs.All())
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			done := make(chan error)
+			go func() { done <- r.Run(ctx) }()
+			write(t, path, "edited in place")
+			time.Sleep(5500 * time.Millisecond)
+			write(t, mountTable, "2 1 8:1 "+after+" "+path+" rw\n")
+			if err := <-done; !errors.Is(err, want) || string(users) != "edited in place" {
+				t.Errorf("%s: got %v with %q, want %v after the edit", after, err, users, want)
 			}
 		})
 	}

@@ -108,7 +108,7 @@ docker run -d --name alone -p 9092:9092 -p 9404:9404 -w /etc/kaasd "$@" kaasd:la
   --sasl-oauthbearer-jwks-endpoint-url file:///etc/kaasd/jwks.json --sasl-oauthbearer-expected-audience kafka \
   --sasl-oauthbearer-expected-issuer test`)
 	awaitReady(t, "alone")
-	equal(t, "warnings", c.run("docker logs alone 2>&1 | grep -c 'file is mounted alone'"), "9") // each listener reads the JWKS
+	equal(t, "warnings", c.run("docker logs alone 2>&1 | grep -c 'file is mounted alone'"), "7") // each listener reads the JWKS
 	const countReloads = scrape + " | grep -cE '^kaasd_.*_last_(reload|refresh)_successful.* '"
 
 	// An edit in place works.
@@ -116,11 +116,14 @@ docker run -d --name alone -p 9092:9092 -p 9404:9404 -w /etc/kaasd "$@" kaasd:la
 	c.await("3 MiB/s", "kaasd quota resolve --user alice")
 	equal(t, "successful reloads", c.run(countReloads+"1"), "8")
 
-	c.run("kaasd user remove bob --yes --file credentials.json")
-	c.run("sed -i '' tenants.yaml web.yml advertised jwks.json; sed -i.bak '' policy.yaml tls.crt")
-	c.await("8", countReloads+"0")
-	expect(t, docker(t, "logs", "alone"), "/etc/kaasd/credentials.json is mounted alone, and was replaced")
+	c.run("sed -i '' tenants.yaml advertised jwks.json; sed -i.bak '' policy.yaml tls.crt")
+	c.await("6", countReloads+"0")
 	c.run("curl -fsS localhost:9404/readyz; docker exec alone kaasd health")
+
+	// Only a file with logins stops the broker.
+	c.run("kaasd user remove bob --yes --file credentials.json")
+	equal(t, "exit code", c.run("timeout 60 docker wait alone"), "1")
+	expect(t, docker(t, "logs", "alone"), "/etc/kaasd/credentials.json is mounted alone, and was replaced")
 
 	docker(t, "restart", "alone")
 	awaitReady(t, "alone")
