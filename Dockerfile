@@ -1,4 +1,4 @@
-# Builds a distroless image with the static kaasd binary and its default config.
+# Builds a distroless image with the static kaasd binary. KAASD_IMAGE selects its defaults.
 # "--target sync" builds the image of kaasd-sync instead, and "--target compat" one that
 # stands in for Kafka's images.
 
@@ -18,8 +18,7 @@ ARG VERSION
 ARG REVISION=
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
       -ldflags "-s -w -X main.version=$VERSION -X main.revision=$REVISION" -o /out/usr/bin/kaasd ./cmd/kaasd \
- && mkdir -p /out/etc/kaasd \
- && cp deploy/image/kaasd.yaml /out/etc/kaasd/kaasd.yaml
+ && mkdir -p /out/etc/kaasd
 # A new named volume gets the mode of its mount point, so these are writable by any user.
 # /srv/kaasd is for the files of "kaasd init". All but the first two are where Kafka's images keep their data.
 RUN for dir in /var/lib/kaasd /srv/kaasd /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
@@ -76,7 +75,7 @@ COPY deploy/image/compat/ /usr/lib/kaasd/
 RUN /usr/lib/kaasd/install.sh
 # The user ID of the Apache and Confluent images, so that their host directories stay writable.
 USER 1000:1000
-ENV KAASD_CONFIG=/etc/kaasd/kaasd.yaml KAASD_IMAGE=compat KAFKA_HOME=/opt/kafka LANG=C.UTF-8 PATH=/opt/kafka/bin:$PATH
+ENV KAASD_IMAGE=compat KAFKA_HOME=/opt/kafka LANG=C.UTF-8 PATH=/opt/kafka/bin:$PATH
 WORKDIR /home/appuser
 VOLUME /var/lib/kaasd
 EXPOSE 9092 9404
@@ -96,7 +95,7 @@ LABEL org.opencontainers.image.title="kaasd" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build --chown=65532:65532 /out/ /
 USER 65532:65532
-ENV KAASD_CONFIG=/etc/kaasd/kaasd.yaml KAASD_IMAGE=true
+ENV KAASD_IMAGE=true
 WORKDIR /var/lib/kaasd
 VOLUME /var/lib/kaasd
 EXPOSE 9092 9404

@@ -29,9 +29,9 @@ current directory. The three files have mode 0600:
 If one of these or DIR/data exists, the command writes nothing and exits with 1.
 Other files in DIR do not matter.
 
-If DIR has the kaasd.yaml of the package or the image, with its first comment,
-the configuration is shared.yaml instead, and takes only data.dir from that
-file. Data in that directory stops the command, unless --data-dir names it.
+If DIR has the kaasd.yaml of the package, with its first comment, the
+configuration is shared.yaml instead, and takes only data.dir from that file.
+Data in that directory stops the command, unless --data-dir names it.
 Beside the package's file, all users can read the configuration, and the group
 kaasd the credentials.
 
@@ -137,7 +137,7 @@ func (a *app) initBroker(o setup.Options) error {
 	}
 	a.printLine("")
 	a.printLine("Start the broker, and then %s:", goal)
-	if r.Service {
+	if r.Beside != "" {
 		a.printLine("  mv --backup %s %s", quoted(r.Config), quoted(r.Beside))
 		a.printLine("  systemctl restart kaasd")
 	} else {

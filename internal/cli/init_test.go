@@ -167,19 +167,19 @@ func TestInitBesideAShippedConfiguration(t *testing.T) {
 	used := t.TempDir()
 	brokertest.Start(t, func(c *broker.Config) { c.DataDir = used })
 	for _, c := range []struct {
-		source, data string
-		flags        []string
-		code         int
-		want         string
+		data  string
+		flags []string
+		code  int
+		want  string
 	}{
-		{"image", t.TempDir(), nil, exit.OK, "not copied: num.partitions"},
-		{"package", t.TempDir(), nil, exit.OK, "systemctl restart kaasd"},
-		{"package", used, nil, exit.Failed, "holds a broker's data, so nothing was written"},
-		{"package", used, []string{"--data-dir", used}, exit.OK, "users and ACLs stay valid"},
-		{"image", used, []string{"--data-dir", used}, exit.OK, "client files from an earlier init are rejected"},
+		{t.TempDir(), nil, exit.OK, "not copied: num.partitions"},
+		{t.TempDir(), nil, exit.OK, "systemctl restart kaasd"},
+		{used, nil, exit.Failed, "holds a broker's data, so nothing was written"},
+		{used, []string{"--data-dir", used}, exit.OK, "users and ACLs stay valid"},
+		{used, []string{"--data-dir", used}, exit.OK, "client files from an earlier init are rejected"},
 	} {
 		dir := t.TempDir()
-		shipped := contentOf(t, "../../deploy/"+c.source+"/kaasd.yaml") + "num.partitions: 3\n"
+		shipped := contentOf(t, "../../deploy/package/kaasd.yaml") + "num.partitions: 3\n"
 		shipped = strings.Replace(shipped, "/var/lib/kaasd", c.data, 1)
 		if err := os.WriteFile(dir+"/kaasd.yaml", []byte(shipped), 0o644); err != nil {
 			t.Fatal(err)

@@ -15,8 +15,9 @@ import (
 type source int
 
 const (
-	fromDefault source = iota
-	fromVolume         // a mounted volume of Kafka's images
+	fromDefault      source = iota
+	fromInstallation        // the image or the package
+	fromVolume              // a mounted volume of Kafka's images
 	fromFile
 	fromKafkaVariable
 	fromVariable
@@ -51,6 +52,8 @@ func (e entry) origin() string {
 		return "variable " + e.name
 	case fromFile:
 		return "file " + e.location
+	case fromInstallation:
+		return "default of this installation"
 	case fromVolume:
 		return "mounted volume"
 	}

@@ -109,7 +109,7 @@ func deriveListeners(bound, advertised []endpoint, protocols map[string]server.P
 // to which a deployment may forward the advertised one.
 func (l *loader) bindAdvertisedPorts() {
 	bound := l.values["listeners"]
-	isImageDefault := bound.source == fromFile && bound.text == imageListeners
+	isImageDefault := bound.source <= fromFile && bound.text == imageListeners
 	isDefault := bound.source == fromDefault || isImageDefault
 	if !isDefault || l.values["advertised.listeners"].source != fromKafkaVariable {
 		return

@@ -112,7 +112,10 @@ func describeLoad(t *testing.T, s Sources) []string {
 		lines = append(lines, "ignored: "+strings.Join(ignored, " "))
 	}
 	for _, w := range c.settingWarnings() {
-		lines = append(lines, "warning: "+w)
+		// Nearly every case of an image would repeat this one.
+		if s.Env[ImageVariable] == "" || !strings.HasPrefix(w, "http.listen:") {
+			lines = append(lines, "warning: "+w)
+		}
 	}
 	if lines == nil {
 		return []string{"defaults"}

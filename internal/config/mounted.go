@@ -6,19 +6,17 @@ import (
 	"slices"
 )
 
-// readFiles returns the entries of the configuration file. In an image, those of a
-// server.properties that is mounted for Kafka's images replace the image's defaults.
+// readFiles returns the entries of the configuration file. In an image, that can be a
+// server.properties that is mounted for Kafka's images.
 func (l *loader) readFiles() []entry {
 	named := cmp.Or(l.sources.File, l.sources.Env["KAASD_CONFIG"])
-	chosen := l.sources.File != "" || named != "" && named != DefaultFile
-	if chosen && l.Compat && named != DefaultFile {
-		l.soleFile = named // kafka-server-start.sh FILE
-		return l.readOverDefaults(named)
-	}
 	bitnami := l.bitnamiFile("server.properties")
-	if chosen {
-		if bitnami != "" && filepath.Clean(named) == bitnami {
-			l.soleFile = named
+	if named != "" {
+		if l.Compat && named != DefaultFile || bitnami != "" && filepath.Clean(named) == bitnami {
+			l.soleFile = named // as for kafka-server-start.sh FILE
+		}
+		if l.Compat && filepath.Ext(named) == ".properties" {
+			l.rejectSecondFile(named)
 		}
 		return l.readFile(named)
 	}
@@ -28,40 +26,45 @@ func (l *loader) readFiles() []entry {
 	}
 	i := slices.IndexFunc(paths, exists)
 	if i < 0 {
-		return l.readFile(named)
+		return l.readFile("")
 	}
-	if l.sources.Env[ImageVariable] != "" {
-		if paths[i] == bitnami {
-			l.soleFile = bitnami
-		}
-		return l.readOverDefaults(paths[i])
+	if !l.inImage() {
+		// On a host, the file may belong to a Kafka broker.
+		l.unreadFile = paths[i]
+		return l.readFile("")
 	}
-	// On a host, the file may belong to a Kafka broker.
-	l.unreadFile = paths[i]
-	return l.readFile(named)
+	if paths[i] == bitnami {
+		l.soleFile = bitnami
+	}
+	l.rejectSecondFile(paths[i])
+	return l.readFile(paths[i])
 }
 
-// readOverDefaults returns the entries of path, and those of DefaultFile for the other settings.
-func (l *loader) readOverDefaults(path string) []entry {
-	defaults := l.readFile("")
-	entries := l.readFile(path)
-	x := l.index()
-	replaced := map[string]bool{}
-	for _, e := range entries {
-		m, ok := x.find(e)
-		if !ok || e.text == "" {
-			continue
-		}
-		replaced[m.setting.Key] = true
-		if m.setting.Key == dataDirKey && l.holdsData(imageDataDir) && !l.sameDir(e.text, imageDataDir) {
-			l.warnf("%s selects %s, so the data in %s is not used", e.label(), e.text, imageDataDir)
+// rejectSecondFile fails if an image has DefaultFile beside Kafka's file. Either could hold security settings.
+func (l *loader) rejectSecondFile(properties string) {
+	if exists(l.sources.root + DefaultFile) {
+		l.check(fileErrorf("%s and %s both exist, but only one file is read (move all settings into one, and remove the other)",
+			properties, DefaultFile))
+	}
+}
+
+func (l *loader) inImage() bool { return l.sources.Env[ImageVariable] != "" }
+
+// addImageDefaults listens on all interfaces, because a published port does not reach a container's loopback.
+// resolveDataDir adds the data directory.
+func (l *loader) addImageDefaults() {
+	if !l.inImage() {
+		return
+	}
+	defaults := map[string]string{"listeners": imageListeners, "http.listen": ":9404"}
+	if l.Compat {
+		defaults["quota.model"] = KafkaModel
+	}
+	for key, text := range defaults {
+		if _, set := l.values[key]; !set {
+			l.values[key] = entry{source: fromInstallation, name: key, text: text}
 		}
 	}
-	defaults = slices.DeleteFunc(defaults, func(e entry) bool {
-		m, ok := x.find(e)
-		return ok && replaced[m.setting.Key]
-	})
-	return append(defaults, entries...)
 }
 
 // checkMountedProperties fails if readFiles has skipped a server.properties.

@@ -65,6 +65,7 @@ func (l *loader) checkOverriddenFile(entries []entry) error {
 func (l *loader) withoutLeftovers(entries []entry) *loader {
 	file := newLoader(l.sources)
 	rest := file.assign(slices.DeleteFunc(slices.Clone(entries), l.isLeftover))
+	file.addImageDefaults()
 	if file.resolveListeners() != nil {
 		// The file may leave the protocols of its listeners to a variable.
 		const protocols = "listener.security.protocol.map"

@@ -12,7 +12,6 @@ link() { # TARGET PATH...
 
 echo 'appuser:x:1000:1000::/home/appuser:/bin/bash' >>/etc/passwd
 echo 'appuser:x:1000:' >>/etc/group
-echo 'quota.model: kafka' >>/etc/kaasd/kaasd.yaml
 
 while read -r name _; do
   link $bin/tool.sh "/opt/kafka/bin/$name.sh" "/usr/bin/$name"

@@ -19,11 +19,10 @@ import (
 	"kaasd/internal/input/watch"
 )
 
-// The beginnings of the configuration files of Write, deploy/package and deploy/image.
+// The beginnings of the configuration files of Write and deploy/package.
 const (
 	ownHeader     = "# A shared broker."
 	packageHeader = "# Settings of the kaasd service."
-	imageHeader   = "# Default settings of the container image."
 )
 
 // readConfig returns "" if there is no regular file at path. requireAbsent reports whatever else is there.
@@ -41,7 +40,7 @@ func readConfig(path string) (string, error) {
 
 var topLevelKey = regexp.MustCompile(`(?m)^([\w.-]+):`)
 
-// choosePaths puts the configuration beside that of the package or the image, if the directory has one,
+// choosePaths puts the configuration beside that of the package, if the directory has one,
 // and keeps its data directory.
 func (r *Result) choosePaths(o Options) error {
 	r.Config = filepath.Join(o.Dir, "kaasd.yaml")
@@ -52,8 +51,7 @@ func (r *Result) choosePaths(o Options) error {
 	if err != nil {
 		return err
 	}
-	r.Service = strings.HasPrefix(text, packageHeader)
-	if !r.Service && !strings.HasPrefix(text, imageHeader) {
+	if !strings.HasPrefix(text, packageHeader) {
 		return nil
 	}
 	r.Beside = r.Config

@@ -31,7 +31,7 @@ type Options struct {
 	HTTPListen string
 	SuperUser  string
 
-	DataDir      string // empty selects Dir/data, or that of the package or the image
+	DataDir      string // empty selects Dir/data, or that of the package
 	TenantsFile  string
 	KeepExisting bool // accept the files of an earlier run, and add only the logins of new tenants
 
@@ -52,8 +52,7 @@ type Result struct {
 	Tenants []TenantLogin `json:"tenants,omitempty"`
 	Existed bool          `json:"existed,omitempty"` // only Tenants are new
 
-	Beside   string   `json:"-"` // the configuration of the package or the image in the same directory
-	Service  bool     `json:"-"` // Beside is the package's
+	Beside   string   `json:"-"` // the configuration of the package in the same directory
 	Warnings []string `json:"-"`
 
 	created []string
@@ -206,7 +205,7 @@ func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Log
 	if err := r.create(r.Config, r.configText(o)); err != nil {
 		return err
 	}
-	if r.Service {
+	if r.Beside != "" {
 		if err := r.shareWithService(); err != nil {
 			return err
 		}

@@ -42,8 +42,8 @@ type Image struct {
 // KaasdImage has the files and settings that the Dockerfile gives to the broker's image.
 func KaasdImage(binary string) Image {
 	return Image{
-		Files:      map[string]string{"/usr/bin/kaasd": binary, "/etc/kaasd/kaasd.yaml": harness.Root() + "/deploy/image/kaasd.yaml"},
-		Env:        []string{"KAASD_CONFIG=/etc/kaasd/kaasd.yaml", "KAASD_IMAGE=true"},
+		Files:      map[string]string{"/usr/bin/kaasd": binary},
+		Env:        []string{"KAASD_IMAGE=true"},
 		User:       "65532:65532",
 		Entrypoint: []string{"/usr/bin/kaasd"},
 	}
