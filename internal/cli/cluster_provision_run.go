@@ -96,7 +96,7 @@ func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.noteUnreadConfig(cfg, namedConfig(c))
+	a.noteUnreadConfig(cfg)
 	if !cfg.Cluster.Enabled() {
 		return nil, exit.Usagef("cluster.etcd.endpoints is required (%s)", seeHelp(c))
 	}

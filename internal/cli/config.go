@@ -33,7 +33,7 @@ func newConfigCommand(a *app, use, short string, run func(*config.Config) error)
 			if err != nil {
 				return err
 			}
-			a.noteUnreadConfig(cfg, namedConfig(c))
+			a.noteUnreadConfig(cfg)
 			return run(cfg)
 		},
 	}

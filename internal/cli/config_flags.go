@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -66,28 +64,9 @@ func (a *app) loadConfig(c *cobra.Command) (*config.Config, error) {
 	return cfg, configError(err)
 }
 
-// unreadConfig returns a warning if the working directory has the file of kaasd init, and nothing
-// selects it or another one. named is the file from the command line.
-func (a *app) unreadConfig(cfg *config.Config, named string) string {
-	const name = "kaasd.yaml"
-	variable := a.variables()["KAASD_CONFIG"]
-	isChosen := named != "" || variable != "" && variable != config.DefaultFile // the image sets that default
-	beside, err := os.Stat(name)
-	if isChosen || err != nil || beside.IsDir() {
-		return ""
-	}
-	if read, err := os.Stat(cfg.File); err == nil && os.SameFile(read, beside) {
-		return ""
-	}
-	return "./" + name + " was not read (to use it, pass --config " + name + ")"
-}
-
-// namedConfig returns the file that FILE or --config names.
-func namedConfig(c *cobra.Command) string { return cmp.Or(c.Flags().Arg(0), flagValue(c, "config")) }
-
-func (a *app) noteUnreadConfig(cfg *config.Config, named string) {
-	if warning := a.unreadConfig(cfg, named); warning != "" {
-		a.note("warning: %s", warning)
+func (a *app) noteUnreadConfig(cfg *config.Config) {
+	if cfg.Unread != nil {
+		a.note("warning: %v", cfg.Unread)
 	}
 }
 

@@ -63,6 +63,7 @@ func (b *bundleCommand) sources() (o bundle.Options, err error) {
 	if o.Config, err = b.broker.load(b.app); err != nil {
 		b.note("%v", err) // not archived, because it may quote a value
 	} else if o.DataDir == "" {
+		b.noteUnreadConfig(o.Config)
 		o.DataDir = o.Config.DataDir
 	}
 	return o, nil

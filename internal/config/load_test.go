@@ -117,6 +117,9 @@ func describeLoad(t *testing.T, s Sources) []string {
 			lines = append(lines, "warning: "+w)
 		}
 	}
+	if c.Unread != nil {
+		lines = append(lines, "unread: "+c.Unread.Error())
+	}
 	if lines == nil {
 		return []string{"defaults"}
 	}

@@ -2,6 +2,8 @@ package config
 
 import (
 	"cmp"
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 )
@@ -45,6 +47,25 @@ func (l *loader) rejectSecondFile(properties string) {
 	if exists(l.sources.root + DefaultFile) {
 		l.check(fileErrorf("%s and %s both exist, but only one file is read (move all settings into one, and remove the other)",
 			properties, DefaultFile))
+	}
+}
+
+// findUnreadInit sets Config.Unread, unless a file is named.
+func (l *loader) findUnreadInit() {
+	if l.sources.File != "" || l.sources.Env["KAASD_CONFIG"] != "" {
+		return
+	}
+	paths := []string{"./kaasd.yaml"}
+	if l.inImage() { // its volumes for init, whatever the working directory
+		paths = append(paths, systemDataDir+"/kaasd.yaml", "/srv/kaasd/kaasd.yaml")
+	}
+	read, _ := os.Stat(l.File)
+	for _, path := range paths {
+		if found, err := os.Stat(l.rooted(path)); err == nil && !found.IsDir() && !os.SameFile(found, read) {
+			l.Unread = fmt.Errorf("%s was not read (to use it, pass --config %[1]s or set KAASD_CONFIG; "+
+				"to do without it, use another directory or volume)", path)
+			return
+		}
 	}
 }
 
