@@ -41,18 +41,22 @@ services:
     # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
     ports:
       - "127.0.0.1:9092:9092"
-      - "127.0.0.1:9404:9404" # shows all tenants
+      - "127.0.0.1:9404:9404" # the user kaasd, with the password in /srv/kaasd/http-password
   prometheus:
     image: prom/prometheus:latest
+    depends_on:
+      init: {condition: service_completed_successfully}
+    group_add: ["65532"] # of the files in config, this group can read only http-password
     restart: unless-stopped
     command:
-      - --config.file=/etc/prometheus/prometheus.yaml
+      - --config.file=/etc/prometheus/prometheus-teams.yaml
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time=62d # this month and the last
     ports:
       - "127.0.0.1:9090:9090"
     volumes:
       - prometheus:/prometheus
+      - config:/srv/kaasd:ro
       - ../prometheus:/etc/prometheus:ro
 
   # A team can run these two anywhere, with only its own client file in place of the volume.
@@ -84,7 +88,7 @@ services:
       - ../prometheus:/etc/prometheus:ro
 
 volumes:
-  config: # kaasd.yaml, credentials.json and all client files
+  config: # kaasd.yaml, credentials.json, all client files and the HTTP password
   data:
   prometheus:
   shop-prometheus:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
 
 	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/cli/client"
@@ -51,7 +52,7 @@ func (a *app) connect(ctx context.Context, o client.Options, extra ...kgo.Opt) (
 func addHTTPFlags(c *cobra.Command, o *client.HTTPOptions) {
 	c.Flags().StringVar(&o.URL, "http", "", "URL of the broker's HTTP endpoint (default from the profile or http.listen, or http://localhost:9404)")
 	c.Flags().StringVar(&o.CAFile, "http-ca", "", "file of CA certificates to trust for HTTPS")
-	c.Flags().StringVar(&o.User, "http-user", "", "user name for HTTP basic authentication")
+	c.Flags().StringVar(&o.User, "http-user", "", "user name for HTTP basic authentication; kaasd init and the chart generate the user "+webconfig.GeneratedUser)
 	c.Flags().StringVar(&o.PasswordFile, "http-password-file", "", "file containing the password for HTTP basic authentication")
 }
 
@@ -80,7 +81,7 @@ func (a *app) noteEndpoint(o client.HTTPOptions, h *client.HTTP) {
 }
 
 // useLocalEndpoint points o at the broker that the local configuration describes.
-// It pins the broker's certificate, which is rarely issued for localhost.
+// It pins the broker's certificate, which is rarely issued for localhost, and uses a generated login.
 func (a *app) useLocalEndpoint(o *client.HTTPOptions) error {
 	cfg, err := a.localConfig()
 	if err != nil {
@@ -96,6 +97,11 @@ func (a *app) useLocalEndpoint(o *client.HTTPOptions) error {
 	if cfg.HTTP.File != "" {
 		if o.Pinned, err = webconfig.Certificate(cfg.HTTP.File); err != nil {
 			return exit.Errorf(exit.Input, "http.config.file: %w", err)
+		}
+		// Probes need no password, so a user who cannot read it goes on without.
+		generated := webconfig.PasswordFile(cfg.HTTP.File)
+		if o.User == "" && o.PasswordFile == "" && unix.Access(generated, unix.R_OK) == nil {
+			o.User, o.PasswordFile = webconfig.GeneratedUser, generated
 		}
 	}
 	scheme := "http://"

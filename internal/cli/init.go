@@ -26,6 +26,10 @@ current directory. The three files have mode 0600:
   admin.properties  its client file, named after --super-user, with the only
                     copy of its password and a copy of the CAs
 
+If --http-listen is not on loopback, that port asks for the user kaasd. Its
+password is in http-password, and its hash in web.yml. In the image, the file's
+group can read the password. Commands use it if KAASD_CONFIG names kaasd.yaml.
+
 If one of these or DIR/data exists, the command writes nothing and exits with 1.
 Other files in DIR do not matter.
 
@@ -44,7 +48,8 @@ credentials.json, and the file TENANT.properties.
 --keep-existing accepts the files of an earlier run if their settings fulfill
 the flags, also beside other listeners. It adds a login only for an admin who
 has neither an entry nor a file. A password that was set through the Kafka API
-takes precedence over that login.
+takes precedence over that login. It also adds the HTTP port's login, with
+http.config.file, if the configuration lacks that setting.
 
 In the image, both listeners default to all interfaces. Without --advertise, the
 broker chooses its address for each connection. The certificate and its key stay
@@ -75,14 +80,15 @@ where they are. The certificate must be valid for the host in the client file.`,
 		},
 	}
 	host := "localhost"
-	if a.variables()[config.ImageVariable] != "" {
+	o.InImage = a.variables()[config.ImageVariable] != ""
+	if o.InImage {
 		host = "" // a published port does not reach the container's loopback
 	}
 	c.Flags().StringVar(&o.DataDir, "data-dir", "",
 		"data directory, which may hold data (default DIR/data, or the package's)")
 	c.Flags().StringVar(&o.TenantsFile, "tenants-file", "", "file that declares tenants; each gets a client file for its admin")
 	c.Flags().BoolVar(&o.KeepExisting, "keep-existing", false,
-		"accept the files of an earlier run, and add only the logins of new tenants")
+		"accept the files of an earlier run, and add only the logins that they lack")
 	c.Flags().StringVar(&o.Listen, "listen", host+":9092", "host:port of the Kafka listener; :PORT listens on all interfaces")
 	c.Flags().StringVar(&o.Advertise, "advertise", "", "host or host:port at which clients reach the broker")
 	c.Flags().StringVar(&o.HTTPListen, "http-listen", host+":9404", "host:port of the web UI and the metrics; empty disables them")
@@ -117,6 +123,11 @@ func (a *app) initBroker(o setup.Options) error {
 	}
 	if r.Existed {
 		rows = [][]string{{"kept " + asTyped(r.Config), "and all passwords"}}
+	}
+	if r.HTTPConfig != "" {
+		rows = append(rows,
+			[]string{"wrote " + asTyped(r.HTTPConfig), "the user " + r.HTTPUser + " of the HTTP port " + o.HTTPListen},
+			[]string{"wrote " + asTyped(r.HTTPPassword), "its password, for Prometheus and the web UI"})
 	}
 	for _, t := range r.Tenants {
 		rows = append(rows, []string{"wrote " + asTyped(t.ClientProperties), "the login of the admin of tenant " + t.Tenant})

@@ -18,9 +18,7 @@ func (l *loader) resolveAdvertised() {
 	if path := l.values["advertised.listeners.file"].text; path != "" {
 		l.AdvertisedFile = &AdvertisedFile{Path: path, Parse: l.parseAdvertisedFile}
 	}
-	if l.anyListener(func(s server.Listener) bool { return s.PerConnection }) {
-		l.ContainerHost = l.sources.containerHost()
-	}
+	l.ContainerHost = l.sources.containerHost()
 }
 
 // parseAdvertisedFile reads the syntax of advertised.listeners. Line breaks also separate

@@ -130,13 +130,6 @@ func (c *Config) plainWarnings() []string {
 	return all
 }
 
-func (c *Config) httpWarnings() []string {
-	if c.HTTP.File != "" || !isExposed(c.HTTP.Listen) {
-		return nil
-	}
-	return []string{fmt.Sprintf("http.listen: the HTTP endpoints on %s have no authentication or TLS (set http.config.file)", c.HTTP.Listen)}
-}
-
 // isExposed reports whether other machines may be able to connect to address.
 func isExposed(address string) bool {
 	host, _, err := net.SplitHostPort(address)

@@ -120,7 +120,9 @@ policy:
   existingConfigMap: ""
 
 http:
-  # Secret with web.yml (http.config.file) and the files that it refers to.
+  # Secret with web.yml (http.config.file) and the files that it refers to. Without one, the chart
+  # generates a password for the user kaasd in the Secret NAME-http, and gives it to the ServiceMonitor.
+  # Do not name that Secret here, or an upgrade deletes it.
   existingSecret: ""
   # Scheme of probes and scrapes: HTTPS if web.yml enables TLS.
   scheme: HTTP
@@ -140,7 +142,7 @@ service:
   type: ClusterIP
   annotations: {}
 
-# Restricts who can reach the brokers. The HTTP port shows the names and the use of all tenants.
+# Restricts who can reach the brokers.
 # Both lists hold NetworkPolicy peers. In cluster mode, only brokers can reach port 9095.
 networkPolicy:
   enabled: false
@@ -216,7 +218,7 @@ sync:
 serviceMonitor:
   enabled: false
   labels: {}
-  # Further fields of the broker's endpoint, such as interval, basicAuth and tlsConfig.
+  # Further fields of the broker's endpoint, such as interval. With http.existingSecret, also basicAuth and tlsConfig.
   endpoint: {}
 prometheusRule:
   enabled: false

@@ -18,9 +18,9 @@ import (
 // scrape.
 const maxCached = 64
 
-// isProbe reports whether r is a plain health check. These need no password: probes and
+// IsProbe reports whether r is a plain health check. These need no password: probes and
 // load balancers often cannot send one, and the response reveals little.
-func isProbe(r *http.Request) bool {
+func IsProbe(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/livez", "/healthz", "/readyz":
 		return r.URL.RawQuery == "" && (r.Method == http.MethodGet || r.Method == http.MethodHead)
@@ -35,7 +35,7 @@ func (g *Guard) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
 	for name, value := range cfg.headers {
 		w.Header().Set(name, value)
 	}
-	if len(cfg.users) == 0 || isProbe(r) {
+	if len(cfg.users) == 0 || IsProbe(r) {
 		return true
 	}
 	user, password, given := r.BasicAuth()

@@ -77,6 +77,9 @@ func (r *Result) choosePaths(o Options) error {
 // has named its directory.
 func (r *Result) requireAbsent(o Options) error {
 	paths := []string{r.Config, r.Credentials, r.ClientProperties}
+	if o.needsHTTPLogin() {
+		paths = append(paths, r.HTTPConfig, r.HTTPPassword)
+	}
 	switch {
 	case o.DataDir == "" && r.Beside == "":
 		paths = append(paths, r.DataDir)
@@ -107,8 +110,13 @@ func (r *Result) shareWithService() error {
 	if err := os.Chmod(r.Config, 0o644); err != nil {
 		return err
 	}
-	if err := giveToGroup(r.Credentials, "kaasd"); err != nil {
-		r.warnf("the service may be unable to read %s: %v", r.Credentials, err)
+	for _, path := range []string{r.Credentials, r.HTTPConfig} {
+		if path == "" {
+			continue
+		}
+		if err := giveToGroup(path, "kaasd"); err != nil {
+			r.warnf("the service may be unable to read %s: %v", path, err)
+		}
 	}
 	return nil
 }

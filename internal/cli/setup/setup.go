@@ -30,10 +30,11 @@ type Options struct {
 	Advertise  string // host or host:port; empty lets the broker choose
 	HTTPListen string
 	SuperUser  string
+	InImage    bool
 
 	DataDir      string // empty selects Dir/data, or that of the package
 	TenantsFile  string
-	KeepExisting bool // accept the files of an earlier run, and add only the logins of new tenants
+	KeepExisting bool // accept the files of an earlier run, and add only the logins that they lack
 
 	CertFile, KeyFile string // a certificate turns TLS on
 	CAFile            string // what clients trust
@@ -49,8 +50,13 @@ type Result struct {
 	Bootstrap        string `json:"bootstrap_server"`
 	TLS              bool   `json:"tls"`
 
+	// These are set if Write has generated a login for the HTTP port.
+	HTTPConfig   string `json:"http_config,omitempty"`
+	HTTPUser     string `json:"http_user,omitempty"`
+	HTTPPassword string `json:"http_password_file,omitempty"`
+
 	Tenants []TenantLogin `json:"tenants,omitempty"`
-	Existed bool          `json:"existed,omitempty"` // only Tenants are new
+	Existed bool          `json:"existed,omitempty"` // only Tenants and the HTTP login are new
 
 	Beside   string   `json:"-"` // the configuration of the package in the same directory
 	Warnings []string `json:"-"`
@@ -161,9 +167,6 @@ func (o Options) warnings() (all []string) {
 	if o.Advertise != "" && isLoopback(o.Listen) {
 		all = append(all, fmt.Sprintf("other machines cannot connect to %s (--listen :PORT listens on all interfaces)", o.Listen))
 	}
-	if o.HTTPListen != "" && !isLoopback(o.HTTPListen) {
-		all = append(all, fmt.Sprintf("the HTTP endpoints on %s show all tenants without authentication (set http.config.file)", o.HTTPListen))
-	}
 	return all
 }
 
@@ -176,6 +179,9 @@ func (r *Result) create(path, text string) error {
 }
 
 func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Login) (err error) {
+	if o.needsHTTPLogin() {
+		r.chooseHTTPPaths()
+	}
 	if err := r.requireAbsent(o); err != nil {
 		return err
 	}
@@ -200,6 +206,11 @@ func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Log
 	}
 	if err := r.addTenantLogins(tenants, login); err != nil {
 		return err
+	}
+	if o.needsHTTPLogin() {
+		if err := r.addHTTPLogin(o); err != nil {
+			return err
+		}
 	}
 	// The configuration comes last, so that KeepExisting does not accept an interrupted run.
 	if err := r.create(r.Config, r.configText(o)); err != nil {
@@ -249,6 +260,9 @@ func (r *Result) configText(o Options) string {
 	}
 	b.WriteString("\n# All of Kafka's client quotas apply, and are kept across restarts.\n")
 	set("quota.model", "kafka")
+	if o.needsHTTPLogin() {
+		b.WriteString(r.httpSettings())
+	}
 	return b.String()
 }
 

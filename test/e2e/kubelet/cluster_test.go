@@ -163,7 +163,7 @@ func (s *site) killBrokers(load *load) {
 func (s *site) awaitFastCommits() {
 	s.t.Helper()
 	for i := range brokers {
-		s.Await(fmt.Sprintf(`kubectl get --raw /api/v1/namespaces/kafka/pods/kaasd-%d:9404/proxy/metrics |
+		s.Await(fmt.Sprintf(scrape+`kaasd-%d.kaasd-headless.kafka.svc:9404/metrics |
 			grep '^kaasd_cluster_committed_bytes_total{path="etcd"} [1-9]'`, i))
 	}
 }

@@ -65,7 +65,7 @@ func (s *site) backUp() {
 
 	s.repeatValues("deploy/helm/backup/backup.yaml")
 	s.expect(s.follow(backupGuide, "--from cronjob/kaasd-backup"), "succeeded")
-	metrics := s.Run("curl -s http://kaasd-headless.kafka.svc:9404/metrics")
+	metrics := s.Run(scrape + "kaasd-headless.kafka.svc:9404/metrics")
 	s.expect(metrics, `kaasd_backup_last_success_timestamp_seconds{kind="uploaded"} 1`)
 
 	// A job waits for a running one, whose copy it would otherwise delete.

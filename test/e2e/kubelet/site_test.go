@@ -257,3 +257,6 @@ func (s *site) expectFailure(script string, parts ...string) {
 		s.expect(output, part)
 	}
 }
+
+// scrape starts a command that gets a URL with the chart's generated login.
+const scrape = `curl -s -u "kaasd:$(kubectl -n kafka get secret kaasd-http -o 'jsonpath={.data.http-password}' | base64 -d)" `

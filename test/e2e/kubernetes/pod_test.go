@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,6 +50,7 @@ type pod struct {
 	spec      podSpec
 	root      string // contains the mount points
 	env       []string
+	variables []string          // of the running container
 	addresses map[string]string // by port name
 }
 
@@ -97,12 +99,13 @@ func (p *pod) launch() {
 	cmd.Env = p.env
 	for _, variable := range container.Env {
 		if variable.Value != "" {
-			cmd.Env = append(cmd.Env, variable.Name+"="+variable.Value)
+			cmd.Env = append(cmd.Env, strings.Replace(variable.Name+"="+variable.Value, "=/etc/kaasd/", "="+p.root+"/etc/kaasd/", 1))
 		}
 	}
 	for _, arg := range container.Args {
 		cmd.Args = append(cmd.Args, strings.NewReplacer(replacements...).Replace(arg))
 	}
+	p.variables = cmd.Env
 	var err error
 	p.Process, err = harness.Start(cmd)
 	must(p.r.t, err)
@@ -126,7 +129,19 @@ func (p *pod) passes(probe probe) bool {
 }
 
 func (p *pod) metric(series string) float64 {
-	return harness.Metrics(p.r.t, p.addresses["http"])[series]
+	address := p.addresses["http"]
+	if password, err := os.ReadFile(p.root + "/etc/kaasd/http/http-password"); err == nil {
+		address = "kaasd:" + string(password) + "@" + address
+	}
+	return harness.Metrics(p.r.t, address)[series]
+}
+
+// exec runs a kaasd command as kubectl exec does.
+func (p *pod) exec(args ...string) string {
+	p.r.t.Helper()
+	cmd := harness.Command(p.r.binaries["kaasd"], args...)
+	cmd.Env = slices.Concat(cmd.Env, p.variables, []string{"KAASD_HTTP_LISTEN=" + p.addresses["http"]})
+	return harness.Run(p.r.t, cmd)
 }
 
 // projectVolumes brings the mounted Secrets and ConfigMaps up to date.

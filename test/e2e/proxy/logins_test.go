@@ -26,6 +26,7 @@ func TestEmptyPasswordsLockNobodyElseOut(t *testing.T) {
 	b.LoginAddress = b.Address
 	b.Address = harness.FreeAddress()
 	b.Flags = append(b.Flags, "--advertised-listeners=PLAINTEXT://"+b.Address+",SASL_PLAINTEXT://"+advertised(1))
+	b.Flags = append(b.Flags, "--http-config-file="+writeFile(t, "web.yml", "")) // the test scrapes from another address
 	b.Run(t)
 	runHAProxy(t, printedConfig(t))
 	harness.CreateTopic(t, []string{b.Address}, "orders", 1, nil)

@@ -3,7 +3,8 @@ kubelet never updates a file that is mounted alone. */}}
 {{- define "kaasd.volumes" -}}
 {{- $name := include "kaasd.name" . -}}
 {{- $credentials := .Values.sync.enabled | ternary (print $name "-credentials") .Values.credentials.existingSecret -}}
-{{- $secrets := dict "credentials" $credentials "tls" .Values.tls.existingSecret "client-ca" .Values.tls.clientCASecret "http" .Values.http.existingSecret -}}
+{{- $http := .Values.http.existingSecret | default (include "kaasd.generatedHTTPSecret" .) -}}
+{{- $secrets := dict "credentials" $credentials "tls" .Values.tls.existingSecret "client-ca" .Values.tls.clientCASecret "http" $http -}}
 {{- if include "kaasd.clustered" . -}}
   {{- $secrets = include "kaasd.clusterSecrets" . | fromYaml | merge $secrets -}}
 {{- end -}}
@@ -26,6 +27,13 @@ tenants:
 policy:
   configMap: {name: {{ .Values.policy.existingConfigMap | default (print $name "-policy") | quote }}}
 {{- end }}
+{{- end }}
+
+{{/* The name of the Secret with the HTTP port's generated login. Empty if the values bring their own web config. */}}
+{{- define "kaasd.generatedHTTPSecret" -}}
+{{- $own := or .Values.http.existingSecret (hasKey .Values.config "http.config.file") -}}
+{{- range .Values.env }}{{ if eq .name "KAASD_HTTP_CONFIG_FILE" }}{{ $own = true }}{{ end }}{{ end -}}
+{{- if not $own }}{{ include "kaasd.name" . }}-http{{ end -}}
 {{- end }}
 
 {{/* Not empty if a listener's protocol is SSL. ssl.client.auth does not apply to SASL_SSL. */}}

@@ -10,7 +10,11 @@ spec:
     matchLabels:
       {{- include "kaasd.selector" . | nindent 6 }}
   endpoints:
-    {{- merge (dict "port" "http" "scheme" (lower .Values.http.scheme)) .Values.serviceMonitor.endpoint | list | toYaml | nindent 4 }}
+    {{- $endpoint := dict "port" "http" "scheme" (lower .Values.http.scheme) }}
+    {{- with include "kaasd.generatedHTTPSecret" . }}
+    {{- $_ := dict "username" (dict "name" . "key" "username") "password" (dict "name" . "key" "http-password") | set $endpoint "basicAuth" }}
+    {{- end }}
+    {{- merge $endpoint .Values.serviceMonitor.endpoint | list | toYaml | nindent 4 }}
 {{- end }}
 {{- if and .Values.serviceMonitor.enabled .Values.sync.enabled }}
 ---

@@ -1,6 +1,7 @@
 {{- include "kaasd.validate" . -}}
 {{- $volumes := include "kaasd.volumes" . | fromYaml -}}
 {{- $clustered := include "kaasd.clustered" . -}}
+{{- $httpLogin := include "kaasd.generatedHTTPSecret" . -}}
 {{- $persistent := and .Values.persistence.enabled (not $clustered) -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -40,8 +41,12 @@ spec:
             {{- range $key, $value := include "kaasd.settings" . | fromYaml }}
             - {{ printf "--%s=%s" (replace "." "-" $key) $value | quote }}
             {{- end }}
-          {{- if or $clustered .Values.env }}
+          {{- if or $clustered $httpLogin .Values.env }}
           env:
+            {{- if $httpLogin }}
+            # Commands in the pod find the password beside this file.
+            - {name: KAASD_HTTP_CONFIG_FILE, value: /etc/kaasd/http/web.yml}
+            {{- end }}
             {{- if $clustered }}
             - {name: POD_INDEX, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

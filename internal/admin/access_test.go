@@ -1,0 +1,108 @@
+package admin
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/admin/webconfig"
+)
+
+func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
+	const own, gateway, other = "192.0.2.5", "192.0.2.1", "192.0.2.9"
+	const served, needsPassword, wrongHost = "", "to a file with a password", "use localhost or an IP address"
+	machine, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	gateways := []netip.Addr{netip.MustParseAddr(gateway)}
+	open, closed := Access{Names: []string{"kafka.example"}}, Access{LocalOnly: true}
+	openContainer, closedContainer := Access{ContainerHost: gateways}, Access{LocalOnly: true, ContainerHost: gateways}
+	for _, c := range []struct {
+		access           Access
+		peer, host, want string
+	}{
+		{open, other, "kaasd:9404", served},
+		{open, own, "kaasd:9404", served},
+		{open, "127.0.0.1", "LocalHost.:9404", served},
+		{open, "127.0.0.1", "127.0.0.1:9404", served},
+		{open, "::1", "[::1]:9404", served},
+		{open, "127.0.0.1", "", served},
+		{open, "127.0.1.1", machine + ":9404", served},
+		{open, "127.0.0.1", "kafka.example", served},
+		{open, "127.0.0.1", "pages.example:9404", wrongHost},
+		{open, "::ffff:127.0.0.1", "localhost.pages.example", wrongHost},
+		{open, "::1", machine + ".pages.example", wrongHost},
+		{openContainer, other, "kaasd:9404", served},
+		{openContainer, gateway, "localhost:9404", served},
+		{openContainer, gateway, "host.docker.internal:9404", served},
+		{openContainer, gateway, "pages.example:9404", wrongHost},
+		{openContainer, own, "pages.example:9404", wrongHost},
+		{closed, "127.0.0.1", "localhost:9404", served},
+		{closed, "127.0.0.1", "pages.example:9404", wrongHost},
+		{closed, own, own + ":9404", served},
+		{closed, own, "pages.example:9404", wrongHost},
+		{closed, other, "localhost:9404", needsPassword},
+		{closedContainer, "127.0.0.1", "localhost:9404", served},
+		{closedContainer, gateway, "localhost:9404", needsPassword},
+		{closedContainer, own, "localhost:9404", needsPassword},
+		{closedContainer, other, "kaasd:9404", needsPassword},
+	} {
+		core, logs := observer.New(zap.WarnLevel)
+		deps := Deps{Alive: func() error { return nil }, Checks: func() []Check { return nil }}
+		s := New(Options{Access: c.access}, deps, zap.New(core))
+		get := func(path string) *httptest.ResponseRecorder {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(own), Port: 9404})
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil)
+			r.RemoteAddr = net.JoinHostPort(c.peer, "50000")
+			r.Host = c.host
+			w := httptest.NewRecorder()
+			s.ServeHTTP(w, r)
+			return w
+		}
+		for _, probe := range []string{"/livez", "/healthz", "/readyz"} {
+			if w := get(probe); w.Code != http.StatusOK {
+				t.Errorf("%+v: %s: got %d, want 200", c, probe, w.Code)
+			}
+		}
+		if c.want == served {
+			if w := get("/"); w.Code != http.StatusOK {
+				t.Errorf("%+v: got %d %s, want 200", c, w.Code, w.Body)
+			}
+			continue
+		}
+		for _, path := range []string{"/", "/metrics", "/v1/users", "/ui/", "/readyz?verbose"} {
+			if w := get(path); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), c.want) {
+				t.Errorf("%+v: %s: got %d %s, want 403", c, path, w.Code, w.Body)
+			}
+		}
+		if logs.Len() != 1 {
+			t.Errorf("%+v: got %v, want one warning", c, logs.All())
+		}
+	}
+}
+
+func TestEmptyWebConfigServesEveryone(t *testing.T) {
+	path := t.TempDir() + "/web.yml"
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	guard, err := webconfig.Open(path, 0, zap.NewNop(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := httptest.NewRecorder()
+	s := New(Options{Access: Access{LocalOnly: true}, WebConfig: guard}, Deps{}, zap.NewNop())
+	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+	if w.Code != http.StatusOK {
+		t.Errorf("got %d %s, want 200", w.Code, w.Body)
+	}
+}
