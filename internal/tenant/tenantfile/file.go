@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,18 +19,27 @@ import (
 const MaxSize = 32 << 20
 
 const (
-	fileVersion     = 1 // which export writes
+	fileVersion     = 1 // has no defaults, and is only read
 	defaultsVersion = 2 // adds the defaults of kaasd tenant create
 	maxFileValues   = 1 << 20
 )
 
-// Entry returns the name and the keys of a tenant, as a file and JSON output have them.
-func Entry(t *stored.Tenant) map[string]any {
-	entry := map[string]any{"name": t.Name}
-	for name, value := range t.Configs {
+// Entry returns the name and the keys of a tenant, for JSON output.
+func Entry(t *stored.Tenant) map[string]any { return entryOf(t.Name, t.Configs) }
+
+// exportedKeys returns the keys that WithDefaults turns into t. It turns off the defaults that t lacks.
+func exportedKeys(t *stored.Tenant) map[string]string {
+	keys := map[string]string{stored.KeyAdmins: "", stored.KeyPrefix: ""}
+	maps.Copy(keys, t.Configs)
+	return keys
+}
+
+func entryOf(tenant string, keys map[string]string) map[string]any {
+	entry := map[string]any{"name": tenant}
+	for name, value := range keys {
 		entry[name] = value
 		if key, _ := stored.FindKey(stored.Keys, name); key.IsList {
-			entry[name] = stored.SplitList(value)
+			entry[name] = append([]string{}, stored.SplitList(value)...) // never null
 		}
 	}
 	return entry
@@ -39,16 +49,16 @@ func Entry(t *stored.Tenant) map[string]any {
 func Document(tenants []*stored.Tenant) map[string]any {
 	entries := []map[string]any{}
 	for _, t := range tenants {
-		entries = append(entries, Entry(t))
+		entries = append(entries, entryOf(t.Name, exportedKeys(t)))
 	}
-	return map[string]any{"version": fileVersion, "tenants": entries}
+	return map[string]any{"version": defaultsVersion, "tenants": entries}
 }
 
 // YAML returns a file with the tenants, and their keys in the usual order.
 func YAML(tenants []*stored.Tenant) (string, error) {
 	scalar := func(value string) *yaml.Node {
 		n := &yaml.Node{Kind: yaml.ScalarNode, Value: value}
-		if textfile.IsNull(n) {
+		if value == "" || textfile.IsNull(n) {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 		return n
@@ -56,8 +66,9 @@ func YAML(tenants []*stored.Tenant) (string, error) {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, t := range tenants {
 		entry := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), scalar(t.Name)}}
+		keys := exportedKeys(t)
 		for _, key := range stored.Keys {
-			text, isSet := t.Configs[key.Name]
+			text, isSet := keys[key.Name]
 			if !isSet {
 				continue
 			}
@@ -73,7 +84,7 @@ func YAML(tenants []*stored.Tenant) (string, error) {
 		list.Content = append(list.Content, entry)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "version: %d\n", fileVersion)
+	fmt.Fprintf(&b, "version: %d\n", defaultsVersion)
 	encoder := yaml.NewEncoder(&b)
 	encoder.SetIndent(2)
 	err := encoder.Encode(map[string]*yaml.Node{"tenants": list})

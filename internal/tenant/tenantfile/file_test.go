@@ -73,6 +73,38 @@ func TestVersion2AddsTheDefaultsOfCreate(t *testing.T) {
 	}
 }
 
+func TestExportTurnsOffTheDefaultsThatATenantLacks(t *testing.T) {
+	tenants, err := Parse([]byte("tenants: [{name: a, users: [a], prefix: a.}, {name: b, users: [b]}]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const wantYAML = `version: 2
+tenants:
+  - name: a
+    users: [a]
+    admins: []
+    prefix: a.
+  - name: b
+    users: [b]
+    admins: []
+    prefix: ""
+`
+	if got, err := YAML(tenants); got != wantYAML || err != nil {
+		t.Errorf("got %s, %v, want %s", got, err, wantYAML)
+	}
+	const wantJSON = `{"tenants":[{"admins":[],"name":"a","prefix":"a.","users":["a"]},` +
+		`{"admins":[],"name":"b","prefix":"","users":["b"]}],"version":2}`
+	if got, err := json.Marshal(Document(tenants)); string(got) != wantJSON || err != nil {
+		t.Errorf("got %s, %v, want %s", got, err, wantJSON)
+	}
+	for _, exported := range []string{wantYAML, wantJSON} {
+		again, err := Parse([]byte(exported))
+		if diff := cmp.Diff(keysOf(tenants), keysOf(again)); err != nil || diff != "" {
+			t.Errorf("%s: %v (-want +got):\n%s", exported, err, diff)
+		}
+	}
+}
+
 func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 	const shop = "tenants:\n- name: shop\n  users: [shop]\n"
 	for text, want := range map[string]string{
