@@ -26,9 +26,8 @@ type Cluster struct {
 	Network *Network // if set, each broker gets a host in it; excludes Proxied and Users
 	Nodes   []*Node  // Nodes[i] has node.id i+1
 
-	// BinaryFlags returns additional flags of a broker for each binary that it may run,
-	// because an earlier release rejects newer flags. It may be nil.
-	BinaryFlags func(id int32) map[string][]string
+	// NodeFlags returns additional flags of one broker. It may be nil.
+	NodeFlags func(id int32) []string
 
 	addresses map[int32]string // of removed nodes, by ID
 }
@@ -103,8 +102,8 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 	}
 	n.Users = c.Users
 	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+n.Host.freeAddress())
-	if c.BinaryFlags != nil {
-		n.binaryFlags = c.BinaryFlags(n.ID)
+	if c.NodeFlags != nil {
+		n.nodeFlags = c.NodeFlags(n.ID)
 	}
 	n.LogFile = filepath.Join(c.LogDir, filepath.Base(dir)+".log")
 	c.Nodes = append(c.Nodes, n)

@@ -92,11 +92,11 @@ type Broker struct {
 	Users        []string
 	LoginAddress string
 
-	prefix       string              // of the namespace that RunBroker has put the clients on Address in
-	clusterFlags []string            // precede Flags
-	binaryFlags  map[string][]string // by Binary; precede Flags
-	cluster      *Cluster            // set if RunBroker started a cluster
-	crashes      []string            // of earlier processes
+	prefix       string   // of the namespace that RunBroker has put the clients on Address in
+	clusterFlags []string // precede Flags
+	nodeFlags    []string // precede Flags
+	cluster      *Cluster // set if RunBroker started a cluster
+	crashes      []string // of earlier processes
 }
 
 // NewBroker chooses free ports for a broker. It does not start it.
@@ -119,7 +119,7 @@ func (b *Broker) Start() error {
 		args = append(args, loginFlags...)
 	}
 	args = append(args, "--listeners", listeners)
-	cmd := serverCommand(b.Launcher, b.Binary, slices.Concat(args, b.clusterFlags, b.binaryFlags[b.Binary], b.Flags)...)
+	cmd := serverCommand(b.Launcher, b.Binary, slices.Concat(args, b.clusterFlags, b.nodeFlags, b.Flags)...)
 	cmd.Env = append(cmd.Env, env...)
 	if b.LogFile != "" {
 		cmd.Stderr = appendingFile(b.LogFile)

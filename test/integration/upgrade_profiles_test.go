@@ -26,7 +26,7 @@ const (
 // TestReleasedProfiles logs in with the selected profile that each release has saved.
 func TestReleasedProfiles(t *testing.T) {
 	soak.NeverRaced(t)
-	if r, ok := released.Recording(); ok && r.Since("0.4.0") {
+	if r, ok := released.Recording(); ok {
 		recordProfile(newProgram(t, r))
 	}
 	t.Parallel()

@@ -211,16 +211,11 @@ func (f fixture) expectBackupTimes(t *testing.T, b *brokertest.Broker) {
 }
 
 func recordDataDirectories(p *program) {
-	for format, first := range map[int]released.Release{1: "0.1.0", 2: "0.2.0"} {
-		for _, end := range []string{"stopped", "killed"} {
-			if p.Since(first) {
-				recordDataDirectory(p, format, end)
-			}
-		}
+	for _, format := range []int{1, 2} {
+		recordDataDirectory(p, format, "stopped")
+		recordDataDirectory(p, format, "killed")
 	}
-	if p.Since("0.3.0") {
-		recordDataDirectory(p, 2, "backup")
-	}
+	recordDataDirectory(p, 2, "backup")
 }
 
 func recordDataDirectory(p *program, format int, end string) {
@@ -240,11 +235,10 @@ func recordDataDirectory(p *program, format int, end string) {
 	case "backup":
 		dir = filepath.Join(t.TempDir(), "backup")
 		p.mustRun("", "storage", "backup", dir, "--data-dir", n.dataDir)
-		if p.Since("0.4.0") { // an archive of a linked backup differs only in having more records of backups
-			p.mustRun("", "storage", "mark-uploaded", dir, "--data-dir", n.dataDir)
-			dir = filepath.Join(t.TempDir(), "linked")
-			p.mustRun("", "storage", "backup", dir, "--link", "--data-dir", n.dataDir)
-		}
+		// An archive of a linked backup differs only in having more records of backups.
+		p.mustRun("", "storage", "mark-uploaded", dir, "--data-dir", n.dataDir)
+		dir = filepath.Join(t.TempDir(), "linked")
+		p.mustRun("", "storage", "backup", dir, "--link", "--data-dir", n.dataDir)
 	}
 	noErrors(t, os.RemoveAll(filepath.Join(dir, ".control"))) // an archive cannot hold a socket
 	writeFixture(p, fmt.Sprintf("data-format%d-%s", format, end), os.DirFS(dir), state)
@@ -264,10 +258,7 @@ func describeNode(p *program, n *node, format int) string {
 	if format == 2 {
 		state += describeFormat2(p.t, n.plain, n.sasl)
 	}
-	if p.Since("0.3.0") {
-		state += ownersHeading + describeOwners(p.t, n.http)
-	}
-	return state
+	return state + ownersHeading + describeOwners(p.t, n.http)
 }
 
 const ownersHeading = "owners:\n"

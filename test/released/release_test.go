@@ -14,16 +14,6 @@ func useEmptyTestdata(t *testing.T) {
 	t.Cleanup(func() { testdata = original })
 }
 
-func TestReleasesAreComparedByNumber(t *testing.T) {
-	for i, r := range oldestFirst {
-		for j, first := range oldestFirst {
-			if got, want := r.Since(first), i >= j; got != want {
-				t.Errorf("%s since %s: got %t, want %t", r, first, got, want)
-			}
-		}
-	}
-}
-
 func TestFilesBeginWithTheOldestRelease(t *testing.T) {
 	useEmptyTestdata(t)
 	for _, r := range oldestFirst {

@@ -9,7 +9,7 @@ import (
 )
 
 // hasFixedSettings reports whether scenarios run with TEST_SETTINGS=fixed: fixed intervals
-// and no racks, as in 0.2.0. Otherwise they use what that release lacks.
+// and no racks.
 func hasFixedSettings(t *testing.T) bool {
 	value := os.Getenv("TEST_SETTINGS")
 	if value != "" && value != "fixed" {
@@ -26,8 +26,7 @@ func (s *scenario) selectSettings() {
 		return
 	}
 	// Checkpoints are lazy, but the workload's compacted topic still causes some every 2 s.
-	current := s.Binary
-	s.BinaryFlags = func(id int32) map[string][]string {
-		return map[string][]string{current: {"--cluster-wal-interval=auto", fmt.Sprint("--broker-rack=zone-", id%brokers)}}
+	s.NodeFlags = func(id int32) []string {
+		return []string{"--cluster-wal-interval=auto", fmt.Sprint("--broker-rack=zone-", id%brokers)}
 	}
 }
