@@ -42,7 +42,7 @@ func overBudgetError(budget int64) error {
 }
 
 // readWithin reads the file unless its size alone rules out a reload. Decoding
-// may copy the file, so it can use half of the budget.
+// copies the file, so it can use half of the budget.
 func readWithin(read watch.ReadFunc, path string, budget int64) ([]byte, error) {
 	if budget == 0 || budget/2 >= MaxSize {
 		return read(path, MaxSize)
