@@ -75,7 +75,7 @@ func (a *app) resolve(c *cobra.Command, endpoint client.HTTPOptions) error {
 		a.noteQuotaScope(&status)
 	}
 	if a.json() {
-		return a.printJSON(json.RawMessage(body)) // keeps the fields of newer brokers
+		return a.printJSON(json.RawMessage(body))
 	}
 	if !query.Has("user") && r.User != nil {
 		a.note("assuming user %s; use --user to change", *r.User)

@@ -129,7 +129,7 @@ func (t *quotaTarget) sources(ctx context.Context, e clientquota.Entity) (base b
 func limitsOf(r admin.Resolution, e clientquota.Entity, source string) clientquota.Values {
 	values := clientquota.Values{}
 	for _, q := range r.Quotas {
-		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
+		key, known := clientquota.Lookup(q.Quota)
 		limits := slices.Clone(q.Hidden)
 		if q.Limit != nil {
 			limits = append(limits, report.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source, ClientIDPrefix: q.ClientIDPrefix})

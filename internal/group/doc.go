@@ -92,7 +92,7 @@
 //
 // A group belongs to the client that first joined it or committed to it. Its members,
 // offsets, share state and share sessions count for that client's tenant. The owner is a
-// tagged field of the records, which earlier releases skip. A group that holds none of these
+// tagged field of the records. A group that holds none of these
 // counts for nobody, and goes to the client that next uses it; see idle.go.
 //
 // # Lock order

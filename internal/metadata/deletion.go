@@ -16,8 +16,7 @@ import (
 // mistake then deletes nothing, even while it runs alone, and a rolling change takes
 // effect with its last restart.
 //
-// A record is a BrokerConfigsSet for the name recordPrefix + node ID. Earlier releases
-// keep such a change and ignore it.
+// A record is a BrokerConfigsSet for the name recordPrefix + node ID.
 const recordPrefix = "static/"
 
 // rackProperty is in a record too, so that the rack of a stopped broker is known.

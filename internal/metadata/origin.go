@@ -12,8 +12,7 @@ import (
 // Origin is what a topic keeps from the request that created it. It is zero for a topic of
 // a release that did not store it.
 //
-// The log stores it among the topic's configs, under reserved names. Earlier releases keep
-// such configs without acting on them, whereas a new field would stop their snapshots.
+// The log stores it among the topic's configs, under reserved names.
 // Topic.Configs does not contain them, so no client can see, set or remove them.
 type Origin struct {
 	Creator           tenant.Owner

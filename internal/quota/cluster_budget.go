@@ -29,7 +29,7 @@ func (b budget) name() string {
 		for _, n := range []kafka.EntityName{b.entity.User, b.entity.ClientID} {
 			fmt.Fprintf(h, " %t %t %q", n.Present, n.Default, n.Name)
 		}
-		if b.entity.ClientID.Prefix { // the other names must stay those of earlier releases
+		if b.entity.ClientID.Prefix { // the brokers of a rolling upgrade must agree on all names
 			fmt.Fprint(h, " prefix")
 		}
 	}

@@ -14,8 +14,7 @@ type Owner struct{ User, ClientID string }
 // IsZero reports whether o is nobody.
 func (o Owner) IsZero() bool { return o == Owner{} }
 
-// Tagged visits o as tagged field 0 of a stored record, unless it is zero. Earlier releases
-// skip that field.
+// Tagged visits o as tagged field 0 of a stored record, unless it is zero.
 func (o *Owner) Tagged(c *codec.Cursor) {
 	if c.Tag(0, !o.IsZero()) {
 		c.String("OwnerUser", &o.User, "user that first wrote the state")

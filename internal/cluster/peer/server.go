@@ -93,7 +93,7 @@ func (n *Node) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	method := strings.TrimPrefix(r.URL.Path, pathPrefix)
 	h := n.handler(method)
 	if h == nil || r.Method != http.MethodPost {
-		http.Error(w, "unknown method or version: the broker is starting or runs an older release", http.StatusNotFound)
+		http.Error(w, "unknown method or version: the broker is starting or runs another release", http.StatusNotFound)
 		return
 	}
 	request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))

@@ -108,21 +108,14 @@ func TestKnownDifferenceIncludesStoppedBrokers(t *testing.T) {
 	f.expect()
 }
 
-func TestFirstReleaseIsComparedInWhatItSends(t *testing.T) {
+func TestAccessAndQuotaSettingsAreCompared(t *testing.T) {
 	f := newFixture(t)
-	oldPing := peer.Method[struct{}, Access]{Name: "member/ping"}
-	for i, users := range [][]string{{"User:b", "User:a"}, {"User:a"}} {
-		oldPing.Handle(f.nodes[i+1], func(context.Context, struct{}) (Access, error) { return Access{Enabled: true, SuperUsers: users}, nil })
-	}
-	f.checkers = f.checkers[:1]
+	f.checkers[1].opts.Access.SuperUsers = []string{"User:b", "User:a"}
+	f.checkers[2].opts.Access.SuperUsers = []string{"User:a"}
+	f.expect()
 	f.brokers[1].QuotaModel = "kafka"
 	f.expect()
 	f.expect("super.users[2]", "quota.model[1]")
-
-	got, err := oldPing.Call(t.Context(), f.nodes[1], 0, struct{}{})
-	if diff := cmp.Diff(f.checkers[0].opts.Access, got); err != nil || diff != "" {
-		t.Errorf("the old broker's call: error %v, response (-want +got):\n%s", err, diff)
-	}
 }
 
 func TestConcealDependsOnKeyAndValue(t *testing.T) {

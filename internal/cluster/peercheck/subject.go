@@ -54,7 +54,7 @@ const (
 	accessAdvice = "brokers authorize requests differently; use the same value on all"
 )
 
-// builtinSubjects are those that every release publishes, outside report.Values.
+// builtinSubjects are those outside report.Values.
 var builtinSubjects = []Subject{
 	{Name: authorizer, Advice: accessAdvice},
 	{Name: allowEveryone, Advice: accessAdvice},
@@ -65,8 +65,7 @@ var builtinSubjects = []Subject{
 
 var ping = peer.Method[struct{}, report]{Name: "member/ping"}
 
-// report is a broker's response to ping. The first release with cluster mode sends and
-// reads only the fields of Access, so they must keep their names.
+// report is a broker's response to ping.
 type report struct {
 	Enabled              bool
 	SuperUsers           []string

@@ -50,5 +50,5 @@
 // After a backup is complete, the command writes the time at which it began to
 // .backup.full or .backup.linked in the data directory, in RFC 3339 form. The backup has
 // these files too. MarkUploaded copies a backup's time to .backup.uploaded. The broker only
-// reads them, for its metric, and earlier releases ignore them.
+// reads them, for its metric.
 package backup

@@ -140,7 +140,7 @@ func (t *Tenant) readKey(key Key, value string, isNew bool) error {
 		if value != "true" && value != "false" {
 			return errors.New("expected true or false")
 		}
-		if value == "false" && key.KeptIfOmitted { // storing the default would raise the format
+		if value == "false" && key.KeptIfOmitted { // the same as no key
 			t.emptied = append(t.emptied, key.Name)
 			return nil
 		}

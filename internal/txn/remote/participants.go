@@ -39,7 +39,7 @@ func (p participants) Prepare(ctx context.Context, producerID int64, all []txn.P
 	return ends, err
 }
 
-// HasOpenTxn implements txn.Participants. It fails if a broker's release lacks the call.
+// HasOpenTxn implements txn.Participants.
 func (p participants) HasOpenTxn(ctx context.Context, producerID int64, all []txn.Participant) (bool, error) {
 	var found atomic.Bool
 	err := p.callOwners(ctx, all, func(ctx context.Context, broker kafka.BrokerID, indexes []int) error {
