@@ -14,11 +14,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
+func TestUserAddRejectsAPasswordThatIsNotText(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "credentials.json")
+	code, _, stderr := runWithInput("se\x00cret", nil, "user", "add", "al", "--password-stdin", "--file", file)
+	if code != exit.Input || !strings.Contains(stderr, "NUL byte") {
+		t.Errorf("got exit %d, %q; want an input error that names the NUL byte", code, stderr)
+	}
+}
+
 func TestUserEditRejectsUnusableCredentials(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "credentials.json")
 	for _, tt := range []struct{ user, flag, stdin, want string }{
 		{"al", "--password-stdin", "\ufeff\n", "password is empty"},
-		{"al", "--password-stdin", "se\x00cret", "NUL byte"},
 		{"al", "--password-stdin", "se\xffcret", "not valid UTF-8"},
 		{"al", "--password-stdin", strings.Repeat("a", maxPasswordSize+1), "limit of 4096 bytes"},
 		{"al", "--tls-cn=", "", "--tls-cn must not be empty"},
