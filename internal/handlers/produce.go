@@ -256,7 +256,7 @@ func (p *produceCall) append(b producedBatch) {
 	o := partition.AppendOptions{
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
-		Waiter: (*decoderWaiter)(p.c), Together: p.partitions, Writer: p.writer, Client: p.c.owner(),
+		Waiter: (*decoderWaiter)(p.c), Writer: p.writer, Client: p.c.owner(),
 		Recompression: p.h.recompression, AdmitGrowth: p.admitGrowth, KeepOffsets: requested.KeepOffsets,
 	}
 	if transactional(requested.Records.Bytes) && !o.KeepOffsets { // Append rejects the combination

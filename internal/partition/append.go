@@ -21,7 +21,6 @@ type AppendOptions struct {
 	ValidateRecords    bool  // log.validate.records
 	DecompressionBytes int64 // limit.Budgets.Decompression
 	Waiter             record.Waiter
-	Together           int          // see storage.AppendOptions
 	Writer             turns.Tenant // likewise
 	NoFastCommit       bool         // likewise
 	Client             tenant.Owner // for the log line of a rejection
@@ -69,7 +68,6 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 	if !diskFull && !freesSpace {
 		logOptions.Rejection = rejection
 	}
-	logOptions.Together = o.Together
 	logOptions.Writer = o.Writer
 	logOptions.NoFastCommit = o.NoFastCommit
 	logOptions.KeepOffsets = o.KeepOffsets

@@ -14,7 +14,8 @@ import (
 )
 
 func TestCommitOrder(t *testing.T) {
-	for durable, want := range map[bool]string{true: "prepare sync log-write log-sync markers", false: "prepare log-write markers"} {
+	// A durable decision is written to its segment, and then to the write-ahead log.
+	for durable, want := range map[bool]string{true: "prepare sync log-write log-write log-sync markers", false: "prepare log-write markers"} {
 		inBothProtocols(t, func(t *testing.T, f *fixture) {
 			f.options.Sync = durable
 			f.restart()

@@ -95,7 +95,7 @@ func (f *FS) Rename(from, to string) error {
 	return err
 }
 
-// osFile is a file of vfs.OS. Fetches need its descriptor for sendfile, and so does a vfs.Journal.
+// osFile is a file of vfs.OS. Fetches need its descriptor for sendfile.
 type osFile interface {
 	vfs.File
 	Fd() uintptr

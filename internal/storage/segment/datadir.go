@@ -118,6 +118,11 @@ func (l *Log) ensureDir(st *state) error {
 	if st.dirExists {
 		return nil
 	}
+	// A power failure could otherwise bring back the directory of a deleted topic of this name. The replay
+	// would then drop the copies of this one.
+	if err := l.store.syncDeletions(); err != nil {
+		return fmt.Errorf("sync the data directory: %w", err)
+	}
 	fsys := l.store.o.FS
 	if err := fsys.MkdirAll(l.dir()); err != nil {
 		return fmt.Errorf("create partition directory: %w", err)

@@ -40,8 +40,10 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	if err != nil && !isNotExist(err) {
 		return l.report("delete", err)
 	}
+	s.deletions.Add(1)
+	l.deleted.Store(true)
+	l.copies = nil
 	l.fail(l.errDeleted())
-	l.deleted = true
 	if err == nil {
 		// Its bytes count as free before they leave the tenant's account, so no fair limit falls.
 		s.remover.add(dir)
@@ -56,6 +58,19 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 		s.indexes.drop(seg)
 	}
 	s.remover.start()
+	return nil
+}
+
+// syncDeletions makes the deletions so far durable. They share one sync, and take none until it matters.
+func (s *Store) syncDeletions() error {
+	count := s.deletions.Load()
+	if s.syncedDeletions.Load() >= count {
+		return nil
+	}
+	if err := s.o.FS.SyncDir(s.o.Dir); err != nil {
+		return err
+	}
+	s.syncedDeletions.Store(count) // if that lowers it, the next call only syncs again
 	return nil
 }
 

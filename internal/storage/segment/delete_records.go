@@ -44,6 +44,13 @@ func (l *Log) persistStart(offset int64) (int64, error) {
 	if f := l.failed.Load(); f != nil {
 		return -1, f.err
 	}
+	// The snapshot that replaces an internal log's records must not depend on the WAL. Damage there would
+	// then take the whole state, and not only its latest changes.
+	if l.tp.IsInternal() {
+		if err := l.syncLocked(true); err != nil && !transient(err) {
+			return -1, err
+		}
+	}
 	fsys := l.store.o.FS
 	err := vfs.WriteFile(fsys, path.Join(l.dir(), startFile), encodeStart(l.tp, offset))
 	if err == nil {

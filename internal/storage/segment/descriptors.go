@@ -68,6 +68,9 @@ type evictingFS struct {
 // retry makes several attempts, because another goroutine may take the freed descriptor.
 func (t evictingFS) retry(open func() error) error {
 	err := open()
+	if errors.Is(err, vfs.ErrDescriptors) {
+		t.files.ranOut.Store(new(time.Now()))
+	}
 	for tries := 4; tries > 0 && errors.Is(err, vfs.ErrDescriptors) && t.files.evictOne(); tries-- {
 		err = open()
 	}

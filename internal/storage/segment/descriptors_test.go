@@ -162,7 +162,12 @@ func TestIdleFileIsClosedToFreeDescriptor(t *testing.T) {
 		}
 		if i == 4 {
 			c.left.Store(0)
-			s.flush() // also opens files
+			if _, err := l.Append(numbered(i), noon); !errors.Is(err, vfs.ErrDescriptors) {
+				t.Fatalf("got %v, although all open files are unsynced", err)
+			}
+			c.left.Store(1)
+			s.flush() // it now syncs them, which also opens files
+			c.left.Store(0)
 		}
 		if _, err := l.Append(numbered(i), noon); err != nil {
 			t.Fatalf("log %d: %v", i, err)

@@ -65,6 +65,9 @@ func (d *disk) allocate(n int64, now time.Time, s share) error {
 	return nil
 }
 
+// allocateWAL accounts for a new file of the WAL, which leaves the reserve alone.
+func (d *disk) allocateWAL(n int64) error { return d.allocate(n, time.Now(), noReserve) }
+
 // reserveError reports a write that would use the disk reserve.
 type reserveError struct{ free, reserve, need int64 } // bytes
 

@@ -10,9 +10,10 @@
 //	  LOCK                          flock; contains the holder's PID
 //	  meta.properties               version, cluster.id, node.id, leader.epoch,
 //	                                created.ms, validated.epoch, boot.id,
-//	                                all.synced, lost.writes, lost.epoch
+//	                                all.synced, lost.writes, lost.epoch, wal.epoch
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
+//	  wal/                          see package wal; empty after a clean shutdown
 //	  .control/                     while the broker runs; see package control
 //	  .backup.<kind>, .linked/      times of backups, and a linked one; see package backup
 //	  <topic>-<partition>/
@@ -53,7 +54,20 @@
 // A sync persists, in order: each newly sealed segment with its indexes and
 // producer snapshot; the active segment; the directory entries.
 // It then advances the recovery point. Data and index files below that point
-// need no verification. Under FlushAlways it is also the high watermark.
+// need no verification.
+//
+// A commit makes a log's appends durable (commit.go). Under FlushAlways it follows each append, and
+// moves the high watermark. Under FlushInterval the flusher asks for one in each interval. A commit of
+// up to 64 KiB is a copy in the write-ahead log, which all logs share (wal_commit.go). Any other is a
+// sync, and so is one that the WAL cannot take.
+//
+// A log with copies stays unsynced, and its file open, until the WAL runs short or the periodic
+// checkpoint comes (wal_release.go). Old segments are deleted or compacted only after their sync, so
+// the copies always continue a file that exists.
+//
+// After a crash, each log is recovered from its files, gets the copies that continue it, and is synced
+// (wal_replay.go). Only then does wal.epoch move past the old runs. If one log fails, all of their files
+// stay for the next startup.
 //
 // Recovery reads the leader epochs above the checkpoint's recovery point from the batches.
 // So a sync does not write their file, but a checkpoint does so first (epoch_save.go). If
@@ -86,36 +100,6 @@
 // Every recovery does so. A failing disk may not have stored lost.writes, and a container can get
 // a new boot ID while the page cache stays. A new log's partition.metadata is rewritten too. The
 // other files get their name only after their sync, or are written whole at each startup.
-//
-// # Shared flushes
-//
-// Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
-// durable with one flush of the disk. The flusher groups the logs of a phase. Committers are
-// grouped only within a tenant, so that no acknowledgement waits for another tenant's writes
-// (commit_queue.go). These syncs have their own flush:
-//
-//   - The first of a log or a segment, one with over 64 KiB to write, and those of internal logs.
-//   - Those for which a request waits, if it writes to at most maxOwnSyncs partitions and its
-//     tenant has fewer such syncs in progress.
-//   - Those of a partition whose directory is a link to another file system.
-//   - All on a file system that vfs.Journal does not support. It takes any commit in ext4's
-//     fc_info for fast_commit, although older kernels may count commits without it.
-//
-// A failed write takes its log offline, and a failed commit of the journal the whole group.
-//
-// These are the ways to sync 200 files with a small append each, on loop-mounted images on
-// Linux 7.3. The times are medians. The neighbor is another file with 256 MiB unwritten.
-//
-//	                                  flushes      ms           ms with neighbor
-//	                                  ext4  XFS    ext4  XFS    ext4  XFS
-//	fdatasync, 16 at a time           44    83     37    47     25    46
-//	sync_file_range, then the same    37    41     24    17     23    23
-//	syncfs                            2     3      10    7      973   118
-//	sync_file_range, then one fsync   2     3      14    11     8     14
-//
-// The Journal takes the last way. syncfs also writes what other programs and FlushOS have
-// left, and cannot say which file failed. A shared log would write everything twice, and
-// after a power failure it would hold records that earlier releases do not look for.
 //
 // # Sharing the disk
 //
@@ -183,12 +167,13 @@
 //	segment.idxMu  the live index
 //
 // Store.propsMu and the locks of the remover follow Log.mu.
-// Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
-// come last. The backlog precedes only the locks of Store.turns. A slot of Store.turns or
-// Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache follow such a slot.
-// Three paths go against this order and use TryLock: fileCache locks a segment to
-// close it, producer.Limiter locks another log to evict a producer, and a syncGroup
-// takes the syncMu of its logs while it has a slot.
+// Then come committer.mu and groupCommit.mu, in that order. Store.mu, fileCache.mu, indexCache.mu and
+// WaiterSet.mu come last. The backlog follows committer.mu, and precedes only the locks of Store.turns.
+// A slot of Store.turns or Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache
+// follow such a slot.
+// Two paths go against this order and use TryLock: fileCache locks a segment to
+// close it, and producer.Limiter locks another log to evict a producer. The WAL's writer
+// waits for no lock of a Log.
 //
 // Reads of a loaded log take neither Log lock. The segment list is copy-on-write,
 // and a deleted segment stays open until its last reader releases it. Writers

@@ -16,7 +16,7 @@ func restarted(t *testing.T, c *vfs.Crash, partitions int32) (*Store, []*Log) {
 	t.Helper()
 	s := openStore(t, testOptions(c, "/data"))
 	for _, l := range openSynced(t, s, partitions, defaultConfig()) {
-		appendBatch(t, l, batch(1, 0, strings.Repeat("x", maxSharedBytes)))
+		appendBatch(t, l, batch(1, 0, strings.Repeat("x", maxCopyBytes)))
 	}
 	stop(t, s)
 	s = openStore(t, testOptions(c, "/data"))
@@ -35,11 +35,11 @@ func expectBothEpochs(t *testing.T, c *vfs.Crash) {
 	}
 }
 
-func TestFirstWriteAfterRestartTakesOneSync(t *testing.T) {
+func TestFirstWriteAfterRestartUsesTheWAL(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s, logs := restarted(t, c, 1)
 	appendToAll(t, logs, "again")
-	if diff := cmp.Diff([]string{"sync orders-0"}, syncCalls(c, s.flush)); diff != "" {
+	if diff := cmp.Diff([]string{"sync wal", "sync wal", "syncdir wal"}, syncCalls(c, s.flush)); diff != "" {
 		t.Error(diff)
 	}
 	expectBothEpochs(t, c)
@@ -47,33 +47,16 @@ func TestFirstWriteAfterRestartTakesOneSync(t *testing.T) {
 	expectBothEpochs(t, c)
 }
 
-func TestLogsShareFlushesAfterRestart(t *testing.T) {
-	c := vfs.NewCrash("/data").WithJournal()
-	s, logs := restarted(t, c, 5)
-	appendToAll(t, logs, "again")
-	var got []string
-	for _, call := range syncCalls(c, func() { s.flush(); must(t, s.checkpoint()); must(t, s.checkpoint()) }) {
-		if !strings.HasPrefix(call, "writeback") {
-			got = append(got, call)
-		}
-	}
-	want := []string{"commit", "commit", "commit", "sync checkpoint.tmp", "sync checkpoint.tmp", "syncdir .", "syncdir ."}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
-	expectBothEpochs(t, c)
-}
-
 func TestCheckpointDoesNotPassUnsavedEpochs(t *testing.T) {
 	const temp = "orders-0/" + epochFile + vfs.TempSuffix
 	for call, injected := range map[string]error{
-		"create " + temp: vfs.ErrDescriptors, "write " + temp: vfs.ErrFull, "writeback " + temp: errInjected, "rename " + temp: errInjected,
+		"create " + temp: vfs.ErrDescriptors, "write " + temp: vfs.ErrFull, "sync " + temp: errInjected, "rename " + temp: errInjected,
 	} {
 		t.Run(call, func(t *testing.T) {
-			c := vfs.NewCrash("/data").WithJournal()
+			c := vfs.NewCrash("/data")
 			s, logs := restarted(t, c, 2)
 			appendToAll(t, logs, "again")
-			s.flush()
+			s.syncAll()
 			failCalls(c, call, injected)
 			err := s.checkpoint()
 			if errors.Is(err, injected) != transient(injected) || (s.Healthy() == nil) != transient(injected) {

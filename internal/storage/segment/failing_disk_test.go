@@ -83,7 +83,7 @@ const trimmedRecords = 3
 
 func newDiskRun(t *testing.T, load diskLoad) *diskRun {
 	return &diskRun{
-		diskLoad: load, t: t, fs: vfs.NewCrash("/data").WithJournal(),
+		diskLoad: load, t: t, fs: vfs.NewCrash("/data"),
 		acked: map[kafka.TopicPartition][]ackedBatch{}, start: map[kafka.TopicPartition]int64{},
 	}
 }
@@ -92,7 +92,7 @@ func (d *diskRun) options() Options {
 	o := testOptions(d.fs, "/data")
 	o.BootID = "same"
 	o.FlushAlways = d.flush == storage.FlushAlways
-	o.FlushInterval = time.Millisecond // one phase, so that the topics share a flush
+	o.FlushInterval = time.Millisecond // one phase, so that the topics share a group
 	return o
 }
 
@@ -166,6 +166,7 @@ func (d *diskRun) run() *Store {
 		}
 		_ = d.write(s)
 		s.flush()
+		s.releaseWAL()
 		s.tryCheckpoint()
 		_ = d.write(s)
 		s.flush()
@@ -252,6 +253,7 @@ func (d *diskRun) failAt(call int, fault diskFault) {
 	}
 
 	d.fs = d.fs.AfterPowerCut(uint64(call % 3 * call))
+	killIdle(openStore(t, d.options())) // it replays the WAL
 	if got := findings(t, d.options()); got != nil {
 		t.Errorf("findings = %q, want none", got)
 	}

@@ -3,6 +3,7 @@ package segment
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"kaasd/internal/storage/vfs"
 )
@@ -11,12 +12,17 @@ import (
 // temporarily exceeds its limit.
 const maxEvictionScan = 64
 
+// scarceTime is how long descriptors count as scarce after they have run out.
+const scarceTime = time.Minute
+
 // fileCache limits the number of open segment files. It closes idle files with the
 // second-chance (clock) algorithm.
 type fileCache struct {
 	fs        vfs.FS
 	max       int
 	hardLimit int // Options.OpenSegmentsHardLimit
+
+	ranOut atomic.Pointer[time.Time] // when an open has last failed for lack of descriptors
 
 	n    atomic.Int64 // len(open)
 	mu   sync.Mutex
@@ -54,6 +60,15 @@ func (f *fileCache) closed(s *segment) {
 // atHardLimit reports whether so many files are open that connections may run out of
 // descriptors.
 func (f *fileCache) atHardLimit() bool { return f.hardLimit > 0 && f.n.Load() >= int64(f.hardLimit) }
+
+// isScarce reports whether descriptors have recently run out, or the open files take some that connections
+// may need. See maxOpenSegments.
+func (f *fileCache) isScarce() bool {
+	if at := f.ranOut.Load(); at != nil && time.Since(*at) < scarceTime {
+		return true
+	}
+	return f.hardLimit > 0 && f.n.Load() > int64(max(f.max, f.hardLimit/8*3))
+}
 
 // evict closes the file of s if it is idle.
 func (f *fileCache) evict(s *segment) {

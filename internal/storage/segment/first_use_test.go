@@ -14,16 +14,18 @@ import (
 // beforeRename calls a function before each rename.
 type beforeRename struct {
 	vfs.FS
-	call func(from string)
+	call func(from string) error
 }
 
 func (b beforeRename) Rename(from, to string) error {
-	b.call(from)
+	if err := b.call(from); err != nil {
+		return err
+	}
 	return b.FS.Rename(from, to)
 }
 
-// After a kill, both the flusher and the first request under FlushAlways sync the recovered
-// segments. Together they would use the same temporary files and take the log offline.
+// If a start on a full disk cannot sync the recovered segments, both the flusher and the first request
+// under FlushAlways do. Together they would use the same temporary files and take the log offline.
 func TestFirstUseWaitsForTheFlusher(t *testing.T) {
 	uses := map[string]func(*Log) error{
 		"Append":     func(l *Log) error { _, err := l.Append(batch(1, 0, "x"), noon); return err },
@@ -44,11 +46,14 @@ func TestFirstUseWaitsForTheFlusher(t *testing.T) {
 			}
 			kill(s)
 
-			var started atomic.Bool
+			var opened, started atomic.Bool
 			var firstUse sync.WaitGroup
-			s = openStore(t, testOptions(beforeRename{memory, func(from string) {
+			s = openStore(t, testOptions(beforeRename{memory, func(from string) error {
+				if strings.Contains(from, timeSuffix) && !opened.Load() {
+					return vfs.ErrFull
+				}
 				if !strings.Contains(from, timeSuffix) || started.Swap(true) {
-					return
+					return nil
 				}
 				done := make(chan struct{})
 				firstUse.Go(func() {
@@ -62,7 +67,9 @@ func TestFirstUseWaitsForTheFlusher(t *testing.T) {
 					t.Error("the first use did not wait for the running sync")
 				case <-time.After(100 * time.Millisecond):
 				}
+				return nil
 			}}, "/data"))
+			opened.Store(true)
 			d.flush = storage.FlushAlways
 			l = openLog(t, s, d.config())
 			s.flush()

@@ -2,7 +2,6 @@ package segment
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,7 +22,7 @@ const (
 	minFlushPhase  = 50 * time.Millisecond
 )
 
-// flusher syncs the dirty logs once per interval.
+// flusher makes the dirty logs durable once per interval.
 //
 // Syncing all of them at once would fill the disk's queue and the processors for a part
 // of each interval, and requests would wait. So the logs are divided among phases, which are
@@ -81,13 +80,12 @@ func (f *flusher) flush(phase int) {
 	due := f.store.drainDirty(func(l *Log) bool {
 		return int(l.serial%uint32(f.phases)) == phase && l.flushing.CompareAndSwap(false, true)
 	})
-	var ready []*Log
+	var ready, copied []*Log
 	large := map[turns.Tenant][]*Log{}
 	for _, l := range due {
 		switch {
-		case l.cfg.Load().Flush == storage.FlushAlways && l.commit.repeatIfRunning():
-			// A sync from here would take the log's next batch out of its group.
-			l.flushing.Store(false)
+		case l.leavesSyncToWAL():
+			copied = append(copied, l)
 		case l.hasLargeAppend():
 			writer := l.backlog.MainWriter()
 			large[writer] = append(large[writer], l)
@@ -98,49 +96,49 @@ func (f *flusher) flush(phase int) {
 	var wg sync.WaitGroup
 	for writer, logs := range large {
 		wg.Go(func() {
-			// Once they are written, most of them can share a flush.
 			forEach(logs, func(l *Log) { l.writeEarly(writer) })
-			f.syncAll(logs)
+			forEach(logs, f.syncAlone)
 		})
 	}
-	f.syncAll(ready)
+	f.syncEach(&wg, ready)
+	f.commitAll(copied)
 	wg.Wait()
 	f.store.files.trim()
 }
 
-// syncAll syncs logs, in groups where that is possible.
-func (f *flusher) syncAll(all []*Log) {
-	var small, others []*Log
-	for _, l := range all {
-		if l.cfg.Load().Flush != storage.FlushOS && l.mayShareFlush() {
-			small = append(small, l)
-		} else {
-			others = append(others, l)
+// leavesSyncToWAL reports whether the log's files can stay unsynced until the WAL's release.
+func (l *Log) leavesSyncToWAL() bool {
+	if l.store.files.isScarce() { // an unsynced file must stay open
+		return false
+	}
+	// Under FlushAlways, a larger append has its own commit.
+	return l.cfg.Load().Flush == storage.FlushAlways && l.store.groups.wal != nil || l.mayUseWAL(l.commit.positions())
+}
+
+// commitAll commits what is not durable yet, mostly in one group. It syncs only sealed segments.
+func (f *flusher) commitAll(logs []*Log) {
+	var rounds []*round
+	var rolled []*Log
+	for _, l := range logs {
+		if end := l.end.Load(); l.commit.durableEnd.Load() < end && l.failed.Load() == nil {
+			rounds = append(rounds, l.commit.join(l, end))
+		}
+		if l.commit.hasSealed.Load() {
+			rolled = append(rolled, l)
+		}
+		if l.commit.syncedEnd.Load() < l.end.Load() && l.failed.Load() == nil {
+			f.store.markDirty(l) // for reclaimDescriptor
+		}
+		l.flushing.Store(false)
+	}
+	f.store.groups.start(true)
+	forEach(rolled, func(l *Log) { _ = l.sync(false) }) // it logs its errors
+	for _, r := range rounds {
+		select {
+		case <-r.done:
+		case <-f.store.closed:
 		}
 	}
-	if len(small) == 1 { // it has nothing to share
-		small, others = nil, append(others, small[0])
-	}
-	var wg sync.WaitGroup
-	f.syncEach(&wg, others)
-	// One group at a time leaves the disk's queue to the writes that a client waits for.
-	for logs := range slices.Chunk(small, maxGroupLogs) {
-		f.store.awaitSyncSlot(func() turns.Tenant { return turns.Own("flush") })
-		group := syncGroup{store: f.store}
-		var rest []*Log
-		for _, l := range logs {
-			if !group.add(l) {
-				rest = append(rest, l)
-			}
-		}
-		f.syncEach(&wg, rest)
-		group.commit()
-		f.store.syncs.Release()
-		for _, l := range group.logs {
-			l.flushing.Store(false)
-		}
-	}
-	wg.Wait()
 }
 
 // syncEach starts a sync for each log. The tenants take turns.

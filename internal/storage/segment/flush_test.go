@@ -12,11 +12,17 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// flush syncs all dirty logs, as the passing of one interval does.
+// flush makes all logs durable, as the passing of one interval does.
 func (s *Store) flush() {
 	f := newFlusher(s)
 	f.phases = 1
 	f.flush(0)
+}
+
+// syncAll syncs the files of all logs, as the passing of one checkpoint interval does.
+func (s *Store) syncAll() {
+	s.flush()
+	s.releaseWAL()
 }
 
 // Sixteen logs get a batch every 1/40 of the interval. Their syncs must be spread over the
@@ -48,9 +54,7 @@ func TestSyncsAreSpreadOverTheInterval(t *testing.T) {
 				synctest.Wait()
 				synced := 0
 				for _, l := range logs {
-					l.mu.Lock()
-					unsynced := l.end.Load() - l.recoveryPoint
-					l.mu.Unlock()
+					unsynced := l.end.Load() - l.commit.durableEnd.Load()
 					if unsynced >= steps {
 						t.Errorf("interval %v, step %d: %v has %d unsynced batches, want under %d", interval, step, l.tp, unsynced, steps)
 					}

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
+	"kaasd/internal/storage/segment/wal"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -39,7 +40,8 @@ type Log struct {
 	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded
 	positions       *positionCache                 // set before segs
 	failed          atomic.Pointer[failure]        // non-nil once the log is offline
-	loadFailed      atomic.Bool                    // the last attempt to load it has failed, and not for a transient cause
+	loadFailed      atomic.Pointer[failure]        // non-nil if the last attempt to load it has failed
+	deleted         atomic.Bool                    // set with syncMu and mu
 	dirty           atomic.Bool                    // in Store.dirty
 	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
 	retentionQueued atomic.Bool                    // in Store.rolled
@@ -50,10 +52,10 @@ type Log struct {
 
 	syncMu       orderedMutex // held during a sync or an early write; taken before mu
 	mu           sync.Mutex
-	id           kafka.TopicID
-	checkpointed *checkpointEntry // read at startup; may be nil
+	id           kafka.TopicID    // see setID
+	checkpointed *checkpointEntry // may be nil; it is fixed before the log is handed out
 	stopping     bool             // appends are rejected
-	deleted      bool
+	copies       []wal.Copy       // in the WAL of an earlier run, until they are replayed and synced
 	usage        storage.Usage
 	lastError    string // last logged error, to suppress repeats
 	*state
@@ -118,9 +120,8 @@ func (l *Log) ready() error {
 		return nil
 	}
 	if l.state == nil {
-		err := l.load(time.Now())
-		l.loadFailed.Store(err != nil && !transient(err))
-		if err != nil {
+		if err := l.load(time.Now()); err != nil {
+			l.loadFailed.Store(&failure{err})
 			return l.report("open", err)
 		}
 	}
@@ -144,7 +145,8 @@ func (l *Log) lockReady() error {
 // them. The caller holds syncMu and mu. Holding mu across the fsync is acceptable here
 // because the log serves no requests yet.
 func (l *Log) startServing() error {
-	if l.cfg.Load().Flush == storage.FlushAlways && l.recoveryPoint < l.end.Load() {
+	mustSync := l.cfg.Load().Flush == storage.FlushAlways || l.copies != nil
+	if mustSync && l.recoveryPoint < l.end.Load() {
 		j := l.takeJob(true)
 		err := l.runJob(j)
 		if transient(err) {
@@ -155,6 +157,7 @@ func (l *Log) startServing() error {
 		}
 		l.finishJob(j)
 	}
+	l.copies = nil
 	l.hw.Store(l.end.Load())
 	for _, s := range l.segments() {
 		s.setVisible(s.size.Load(), s.next.Load())
@@ -271,10 +274,7 @@ func (l *Log) lastStable(o storage.Offsets) int64 {
 func (l *Log) Size() int64 {
 	defer fatal.OnPanic()
 	if !l.serving.Load() {
-		l.mu.Lock()
-		m := l.checkpointed
-		l.mu.Unlock()
-		if m != nil && l.offsetsKnown.Load() {
+		if m := l.checkpointed; m != nil && l.offsetsKnown.Load() {
 			return m.bytes
 		}
 		if l.ready() != nil {

@@ -71,7 +71,7 @@ func TestDeleteRemovesFiles(t *testing.T) {
 		stop(t, s)
 		names, err := o.FS.ReadDir(o.Dir)
 		must(t, err)
-		if diff := cmp.Diff([]string{"LOCK", "checkpoint", "clean", "meta.properties"}, names); diff != "" {
+		if diff := cmp.Diff([]string{"LOCK", "checkpoint", "clean", "meta.properties", "wal"}, names); diff != "" {
 			t.Error(diff)
 		}
 	})

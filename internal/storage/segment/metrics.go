@@ -8,7 +8,7 @@ import (
 
 // errorKinds are the label values of kaasd_storage_errors_total. All are exported from
 // startup.
-var errorKinds = []string{"append", "cut", "delete", "full", "gap", "open", "read", "retain", "sync", "truncate"}
+var errorKinds = []string{"append", "cut", "delete", "full", "gap", "open", "read", "retain", "sync", "truncate", "wal"}
 
 type metrics struct {
 	errors *prometheus.CounterVec
@@ -31,11 +31,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	m.lostToDamage = losses.WithLabelValues("damage")
 	m.lostUnsynced = losses.WithLabelValues("unsynced")
 	syncs := metric.With(reg).CounterVec("kaasd_storage_syncs_total",
-		"Number of times that a partition log was synced, by whether it shared the disk's flush with others.", "flush")
+		"Number of times that a partition log was synced, by whether it shared a flush of the write-ahead log.", "flush")
 	m.syncedAlone = syncs.WithLabelValues("own")
 	m.syncedTogether = syncs.WithLabelValues("shared")
 	m.syncTime = metric.With(reg).Histogram("kaasd_storage_sync_duration_seconds",
-		"Time that the disk took to sync one partition log, or several that shared a flush.",
+		"Time that the disk took to sync one partition log, or a group in the write-ahead log.",
 		[]float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30})
 	return m
 }

@@ -41,7 +41,7 @@ func TestLossesAreReported(t *testing.T) {
 			s := openStore(t, o)
 			l := openLog(t, s, defaultConfig())
 			appendBatch(t, l, batch(1, 1, "synced"))
-			must(t, l.Sync(t.Context()))
+			syncFiles(t, l)
 			must(t, s.checkpoint())
 			appendBatch(t, l, batch(1, 2, "unsynced"))
 			kill(s)
@@ -87,12 +87,12 @@ func wantOfflineLogs(t *testing.T, s *Store, when string, want int) {
 }
 
 func TestFailedSyncCountsAsOfflineButShutdownDoesNot(t *testing.T) {
-	c := vfs.NewCrash("/data").WithJournal()
+	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(c, "/data"))
 	appendToAll(t, openSynced(t, s, 3, defaultConfig()), "second")
 	wantOfflineLogs(t, s, "at first", 0)
-	failCalls(c, "writeback orders-1/", errInjected)
-	s.flush()
+	failCalls(c, "sync orders-1/", errInjected)
+	s.syncAll()
 	c.Fail(nil)
 	wantOfflineLogs(t, s, "after a failed sync", 1)
 	terminate(s)

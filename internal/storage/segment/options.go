@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/limit"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment/wal"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -15,7 +16,7 @@ import (
 type Options struct {
 	FS       vfs.FS
 	Dir      string // data.dir
-	InMemory bool   // data.dir=:memory:; it only changes the advice in log messages
+	InMemory bool   // data.dir=:memory:; there is no WAL, and log messages give other advice
 
 	NodeID    int32  // node.id; must match the directory's
 	ClusterID string // cluster.id; if empty, the stored or a random ID is used
@@ -28,7 +29,7 @@ type Options struct {
 	FlushAlways        bool          // log.flush=always; see Store.MayHaveLostWrites
 	FlushInterval      time.Duration // log.flush.interval.ms
 	FlushThreads       int           // log.flush.threads: maximum concurrent fsyncs
-	SharedFlush        bool          // log.flush.shared: logs share a flush if the file system allows it
+	WALBytes           int64         // the WAL's largest size; a small volume or MaxUnwrittenBytes lowers it
 	DiskReserve        int64         // log.disk.reserve, in bytes
 	CheckpointInterval time.Duration // time between checkpoints
 	storage.Expiry
@@ -69,7 +70,7 @@ func DefaultOptions() Options {
 		NodeID:                1,
 		FlushInterval:         time.Second,
 		FlushThreads:          16,
-		SharedFlush:           true,
+		WALBytes:              wal.MaxBytes,
 		DiskReserve:           256 << 20,
 		CheckpointInterval:    time.Minute,
 		Expiry:                storage.DefaultExpiry(),

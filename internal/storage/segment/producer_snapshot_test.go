@@ -25,7 +25,7 @@ func expiringModel(t *testing.T, flush storage.Flush) (*model, []storage.Produce
 	m.end(3, true)
 	m.roll()
 	m.send(-1, "c")
-	must(t, m.log.Sync(t.Context()))
+	syncFiles(t, m.log)
 	m.store.work.Wait()
 	producers, err := m.log.Producers()
 	must(t, err)
@@ -76,7 +76,7 @@ func TestProducersSurviveCrashAtEveryCallOfRetention(t *testing.T) {
 		},
 		"corrupt snapshot": func(m *model) {
 			m.roll()
-			must(m.t, m.log.Sync(m.t.Context()))
+			syncFiles(m.t, m.log)
 			must(m.t, vfs.WriteFile(m.fs, m.log.snapshotPath(4), []byte("garbage")))
 		},
 	}

@@ -43,10 +43,11 @@ func (r *recovery) listFiles() error {
 	if err != nil {
 		return err
 	}
-	r.st.dirExists = !id.IsZero()
+	r.hadID = !id.IsZero()
+	r.st.dirExists = r.hadID
 	switch {
 	case r.l.id.IsZero():
-		r.l.id = id
+		r.l.setID(id)
 	case !id.IsZero() && id != r.l.id:
 		return fmt.Errorf("directory %s belongs to topic ID %s, not %s", r.dir, id, r.l.id)
 	}
@@ -83,14 +84,14 @@ func (r *recovery) plan() error {
 	return nil
 }
 
-// reportMissing logs checkpointed segments that are missing from the directory,
+// reportMissing logs synced segments that are missing from the directory,
 // unless retention deleted them or the cleaner merged them into an earlier one.
 func (r *recovery) reportMissing(m *checkpointEntry) {
 	covered := int64(0)
 	for _, base := range m.bases {
 		i, exists := slices.BinarySearch(r.bases, base)
 		mayHaveExpired := i == 0 && len(r.bases) > 0 && !r.l.store.clean
-		if exists || base < covered || mayHaveExpired {
+		if exists || base < covered || mayHaveExpired || base >= m.recoveryPoint {
 			continue
 		}
 		if i > 0 {

@@ -493,7 +493,7 @@ func TestSegmentOfKilledProcessSurvivesPowerCut(t *testing.T) {
 			l := openLog(t, s, config)
 			if rolled {
 				appendBatch(t, l, batch(1, 0, strings.Repeat("x", 900)))
-				must(t, l.Sync(t.Context()))
+				syncFiles(t, l)
 				must(t, s.checkpoint())
 			}
 			appendBatch(t, l, batch(1, 0, "unsynced"))
@@ -502,7 +502,7 @@ func TestSegmentOfKilledProcessSurvivesPowerCut(t *testing.T) {
 			s = openStore(t, testOptions(c, "/data"))
 			l = openLog(t, s, config)
 			appendBatch(t, l, batch(1, 0, "synced"))
-			must(t, l.Sync(t.Context()))
+			syncFiles(t, l)
 			want := l.Offsets().End
 			c = c.AfterPowerCut(0)
 			kill(s)

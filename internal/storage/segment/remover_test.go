@@ -102,7 +102,7 @@ func fourSegments(t *testing.T, s *Store, tp kafka.TopicPartition) *Log {
 	for range 4 {
 		appendBatch(t, l, batch(1, 0, strings.Repeat("x", minPacedBytes/2)))
 	}
-	must(t, l.Sync(t.Context()))
+	syncFiles(t, l)
 	s.work.Wait()
 	return l.(*Log)
 }

@@ -38,6 +38,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			s.releaseWAL() // a backfill requests a checkpoint every second, which must not sync every quiet log
 		case <-s.stale:
 			if !ctxtime.Sleep(ctx, time.Second) {
 				return
@@ -65,13 +66,14 @@ func (s *Store) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closing = true
+	close(s.closed)
 }
 
 // stop syncs and closes all logs. It writes the clean shutdown marker only if none
 // failed.
 func (s *Store) stop() error {
 	var g errgroup.Group
-	g.SetLimit(flushConcurrency)
+	g.SetLimit(max(s.o.FlushThreads, flushConcurrency))
 	for _, l := range s.all() {
 		g.Go(func() error { return l.shutdown() })
 	}
@@ -82,12 +84,11 @@ func (s *Store) stop() error {
 	if err == nil {
 		err = s.Healthy()
 	}
+	clean := false
 	if err == nil {
-		err = s.markClean()
+		clean, err = s.markClean()
 	}
-	if s.journal != nil {
-		s.journal.Close()
-	}
+	s.closeWAL(clean)
 	if closeErr := s.lock.Close(); err == nil {
 		err = closeErr
 	}
@@ -97,20 +98,23 @@ func (s *Store) stop() error {
 	return nil
 }
 
-// markClean writes the checkpoint and, once that is durable, the clean shutdown marker.
-func (s *Store) markClean() error {
+// markClean writes the checkpoint and, once that is durable, the clean shutdown marker. It reports
+// whether the marker is durable.
+func (s *Store) markClean() (bool, error) {
 	if err := s.checkpoint(); err != nil {
-		return err
+		return false, err
 	}
 	if err := s.Healthy(); err != nil { // the checkpoint syncs files of logs too
-		return err
+		return false, err
 	}
-	// With the marker, the next startup would take such a log's outdated entry for its offsets.
+	// With the marker, the next startup would take such a log's outdated entry for its offsets,
+	// and would ignore its copies in the WAL.
 	if !s.clean && slices.ContainsFunc(s.all(), (*Log).recoveryFailed) {
-		return nil
+		return false, nil
 	}
 	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, cleanFile), nil)
-	return errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
+	err = errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
+	return err == nil, err
 }
 
 // recoveryFailed reports whether the log's offsets are unknown because it could not be loaded.

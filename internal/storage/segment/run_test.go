@@ -20,7 +20,7 @@ import (
 // Durability depends on this exact order of file system calls.
 func TestFileSystemCallOrder(t *testing.T) {
 	c := vfs.NewCrash("/data")
-	s := openStore(t, testOptions(c, "/data"))
+	s := openStore(t, withoutWAL(testOptions(c, "/data")))
 	config := defaultConfig()
 	config.Flush, config.SegmentBytes = storage.FlushAlways, 150
 	l := openLog(t, s, config)
@@ -33,7 +33,7 @@ func TestFileSystemCallOrder(t *testing.T) {
 		}
 		checked = len(calls)
 	}
-	expect("start", "replace meta.properties", "remove clean", "syncdir .")
+	expect("start", "mkdir wal", "replace meta.properties", "remove clean", "syncdir .")
 	commit := func(value string) {
 		t.Helper()
 		a := appendBatch(t, l, batch(1, noon.UnixMilli(), value))
@@ -145,7 +145,7 @@ func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := vfs.NewCrash("/data")
 		unblock := make(chan struct{})
-		s := openStore(t, testOptions(blockedSyncFS{c, unblock}, "/data"))
+		s := openStore(t, withoutWAL(testOptions(blockedSyncFS{c, unblock}, "/data")))
 		config := defaultConfig()
 		config.Flush = storage.FlushAlways
 		l := openLog(t, s, config)

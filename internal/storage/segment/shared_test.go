@@ -67,7 +67,7 @@ func TestLinkedFilesNeverChange(t *testing.T) {
 			for range 15 {
 				appendBatch(t, l, batch(1, noon.UnixMilli(), "value 0"))
 			}
-			must(t, l.Sync(t.Context()))
+			syncFiles(t, l)
 			kill(s)
 			must(t, os.RemoveAll(filepath.Join(o.Dir, checkpointFile)))
 			linked := t.TempDir()

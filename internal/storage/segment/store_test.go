@@ -33,6 +33,12 @@ func testOptions(fsys vfs.FS, dir string) Options {
 	return o
 }
 
+// withoutWAL gives each commit its own sync.
+func withoutWAL(o Options) Options {
+	o.WALBytes = 0
+	return o
+}
+
 func openStore(t testing.TB, o Options) *Store {
 	t.Helper()
 	s, err := Open(o, zap.NewNop(), nil)
@@ -50,6 +56,12 @@ func stop(t testing.TB, s *Store) {
 	if err := s.Run(ctx); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// syncFiles makes a log durable without the WAL.
+func syncFiles(t testing.TB, l storage.Log) {
+	t.Helper()
+	must(t, l.(*Log).sync(true))
 }
 
 // kill abandons a store as if its process had died.

@@ -48,7 +48,7 @@ func TestOneTenantsFsyncsDoNotDelayOthers(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var syncs atomic.Int64
-			o := testOptions(slowSyncFS{vfs.Memory(), &syncs}, "/data")
+			o := withoutWAL(testOptions(slowSyncFS{vfs.Memory(), &syncs}, "/data"))
 			o.FlushThreads = 16
 			s := openStore(t, o)
 			defer stop(t, s)

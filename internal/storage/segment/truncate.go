@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// truncateLog ends the log at pos in segment i and saves the removed data in .cut files.
+// truncateLog ends the log at pos in segment i and saves the removed data in .cut files, unless the WAL replaces it.
 // For a strict log it fails instead if the data may have been acknowledged, and for the other
 // internal logs if the checkpoint says that it was synced.
 func (r *recovery) truncateLog(i int, pos int64, reason error) error {
@@ -36,12 +36,18 @@ func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 		return err
 	}
 	lost := seg.size.Load() - pos
+	for _, s := range r.list[i+1:] {
+		lost += s.size.Load()
+	}
+	if r.walReplaces(lost) {
+		if err := r.removeSegments(i+1, false); err != nil {
+			return err
+		}
+		return r.truncate(seg, pos)
+	}
 	kept, err := r.saveTail(seg, pos)
 	if err != nil {
 		return err
-	}
-	for _, s := range r.list[i+1:] {
-		lost += s.size.Load()
 	}
 	if err := r.removeSegments(i+1, true); err != nil {
 		return err
@@ -82,7 +88,12 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 		}
 	}
 	r.st.dirDirty = true
-	return nil
+	// The next commit may sync only the WAL. If a power failure then brought back the old tail, its batches
+	// could take the place of the acknowledged ones.
+	if err := seg.sync(writebackStep); err != nil {
+		return r.l.failPermanently("sync", err)
+	}
+	return r.fs.SyncDir(r.dir)
 }
 
 // removePending removes seg from the sealed segments that await a sync.

@@ -68,11 +68,9 @@ func (s *Store) Unstable() []storage.Partition {
 	defer fatal.OnPanic()
 	var list []storage.Partition
 	for _, l := range s.all() {
-		l.mu.Lock()
-		if loadFailed := l.state == nil && l.lastError != ""; loadFailed || !l.stable() {
-			list = append(list, storage.Partition{TopicPartition: l.tp, ID: l.id})
+		if l.loadFailed.Load() != nil || !l.stable() {
+			list = append(list, l.partition())
 		}
-		l.mu.Unlock()
 	}
 	return list
 }

@@ -49,7 +49,7 @@ func (l *Log) segmentCount() int {
 // countUsage updates the tenant's account without loading the log. The caller holds mu.
 func (l *Log) countUsage() {
 	switch m := l.checkpointed; {
-	case l.deleted:
+	case l.deleted.Load():
 		l.usage.Set(0, 0)
 	case l.state != nil:
 		l.usage.Set(sizeOf(l.segments()), len(l.segments()))

@@ -41,10 +41,13 @@ type Checked struct {
 // directory lacks. It changes nothing.
 //
 // It returns an error if a file cannot be read, if the directory is Kafka's
-// (ErrKafkaDir), or if a broker is using it (*vfs.LockedError).
+// (ErrKafkaDir), if a broker is using it (*vfs.LockedError), or if one must first replay its WAL (ErrNotReplayed).
 func Verify(fsys vfs.FS, dir string, report func(Finding)) (Checked, error) {
 	names, _, err := inspectDir(fsys, dir)
 	if err != nil {
+		return Checked{}, err
+	}
+	if err := CheckReplayed(fsys, dir); err != nil {
 		return Checked{}, err
 	}
 	return verifyLogs(fsys, dir, names, report)

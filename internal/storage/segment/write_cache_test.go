@@ -2,7 +2,6 @@ package segment
 
 import (
 	"errors"
-	"io"
 	"path"
 	"strings"
 	"sync/atomic"
@@ -199,42 +198,29 @@ func (d *slowStore) failNextFlush() *Log {
 }
 
 func TestFailedFlushFailsTheLogsThatWereInTheCache(t *testing.T) {
-	for name, sync := range map[string]func(*Log){
-		"alone": func(l *Log) { _ = l.sync(true) },
-		"in a group": func(l *Log) {
-			group := syncGroup{store: l.store}
-			if group.add(l) {
-				group.commit()
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		logs, writer := d.topic("shop", 3, storage.FlushInterval), newTeam("shop").writer
+		cached, synced, later := logs[0], logs[1], logs[2]
+		writeEarly := func(l *Log) {
+			d.appendMiB(l, writer, 1)
+			l.writeEarly(writer)
+		}
+		for _, l := range logs {
+			writeEarly(l)
+			must(d.t, l.sync(true))
+		}
+		writeEarly(cached)
+		flusher := d.failNextFlush()
+		_ = cached.sync(true) // its fsync ends before the flush
+		time.Sleep(time.Second)
+		appendBatch(d.t, synced, batch(1, 0, "x"))
+		writeEarly(later)
+		for l, want := range map[*Log]error{flusher: errInjected, cached: errInjected, synced: nil, later: nil} {
+			if err := l.Sync(d.ctx); !errors.Is(err, want) {
+				d.t.Errorf("%v: got %v, want %v", l.tp, err, want)
 			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			onSlowDisk(t, 60e6, 0, func(d *slowStore) {
-				d.journal = slowJournal{io.NopCloser(nil)}
-				logs, writer := d.topic("shop", 3, storage.FlushInterval), newTeam("shop").writer
-				cached, synced, later := logs[0], logs[1], logs[2]
-				writeEarly := func(l *Log) {
-					d.appendMiB(l, writer, 1)
-					l.writeEarly(writer)
-				}
-				for _, l := range logs {
-					writeEarly(l)
-					must(d.t, l.sync(true))
-				}
-				writeEarly(cached)
-				flusher := d.failNextFlush()
-				sync(cached) // its fsync ends before the flush
-				time.Sleep(time.Second)
-				appendBatch(d.t, synced, batch(1, 0, "x"))
-				writeEarly(later)
-				for l, want := range map[*Log]error{flusher: errInjected, cached: errInjected, synced: nil, later: nil} {
-					if err := l.Sync(d.ctx); !errors.Is(err, want) {
-						d.t.Errorf("%v: got %v, want %v", l.tp, err, want)
-					}
-				}
-			}, noPeriodicSyncs)
-		})
-	}
+		}
+	}, noPeriodicSyncs)
 }
 
 func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {

@@ -38,7 +38,6 @@ func callWithoutProcessor(trap, a1, a2, a3, a4 uintptr) syscall.Errno {
 	return errno
 }
 
-func sysFsync(fd int) error     { return blockingCall(syscall.SYS_FSYNC, uintptr(fd), 0, 0, 0) }
 func sysFdatasync(fd int) error { return blockingCall(syscall.SYS_FDATASYNC, uintptr(fd), 0, 0, 0) }
 
 func sysSyncFileRange(fd int, pos, size int64, flags int) error {

@@ -6,7 +6,6 @@ import "golang.org/x/sys/unix"
 
 // The arguments of sync_file_range differ by architecture, so the others make ordinary calls.
 var (
-	sysFsync         = unix.Fsync
 	sysFdatasync     = unix.Fdatasync
 	sysSyncFileRange = unix.SyncFileRange
 )

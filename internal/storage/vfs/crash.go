@@ -19,8 +19,6 @@ type Crash struct {
 	mem *memory
 	dir string // recorded paths are relative to this
 
-	journal *crashJournal // nil unless WithJournal was called
-
 	mu    sync.Mutex
 	calls []string
 	at    int // 1-based number of the call that crashes; 0 for none

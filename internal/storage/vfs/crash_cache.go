@@ -25,6 +25,8 @@ func (f *crashFile) failWriteback(cause error) {
 	}
 }
 
+func (f *crashFile) node() *node { return f.File.(*memoryFile).node }
+
 // pageAt returns the part of data that is in the page at a position.
 func pageAt(data []byte, at int64) []byte {
 	size := int64(len(data))

@@ -45,11 +45,7 @@ func (c *Crash) clone(pick func(*node) *node) *Crash {
 	after.track = true
 	after.root = c.mem.root.rebuild(pick)
 	after.root.markDurable()
-	clone := &Crash{mem: after, dir: c.dir, free: 1 << 40}
-	if c.journal != nil {
-		clone.WithJournal(c.journal.elsewhere...)
-	}
-	return clone
+	return &Crash{mem: after, dir: c.dir, free: 1 << 40}
 }
 
 func (n *node) rebuild(pick func(*node) *node) *node {

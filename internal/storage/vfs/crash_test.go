@@ -120,33 +120,28 @@ func TestCrashFaults(t *testing.T) {
 }
 
 func TestFailedSyncLeavesPagesThatNoSyncWrites(t *testing.T) {
-	for _, failing := range []string{"sync a", "writeback a", "commit"} {
-		c := NewCrash("/d").WithJournal()
-		f, err := c.OpenWrite("/d/a")
+	c := NewCrash("/d")
+	f, err := c.OpenWrite("/d/a")
+	must(t, err)
+	write := func(text string, page int64) error {
+		_, err := f.WriteAt(bytes.Repeat([]byte(text), SectorSize), page*SectorSize)
 		must(t, err)
-		write := func(text string, page int64) error {
-			_, err := f.WriteAt(bytes.Repeat([]byte(text), SectorSize), page*SectorSize)
-			must(t, err)
-			if failing == "sync a" {
-				return errors.Join(f.Sync(), c.SyncDir("/d"))
-			}
-			return errors.Join(c.journal.Write([]File{f})[0], c.journal.Commit([]File{f}))
-		}
-		must(t, write("1", 0))
-		c.Fail(func(call string) error { return map[string]error{failing: errors.New("broken disk")}[call] })
-		if write("2", 1) == nil {
-			t.Fatalf("%s did not fail", failing)
-		}
-		c.Fail(nil)
-		must(t, write("3", 2))
-		var got []string
-		for _, after := range []*Crash{c, c.AfterKill(), c.AfterRemount(), c.AfterKill().AfterPowerCut(1)} {
-			got = append(got, content(after, "/d/a"))
-		}
-		must(t, write("2", 1))
-		got = append(got, content(c.AfterPowerCut(0), "/d/a"))
-		if diff := cmp.Diff([]string{"123", "123", "1\x003", "1\x003", "123"}, got); diff != "" {
-			t.Errorf("%s: %s", failing, diff)
-		}
+		return errors.Join(f.Sync(), c.SyncDir("/d"))
+	}
+	must(t, write("1", 0))
+	c.Fail(func(call string) error { return map[string]error{"sync a": errors.New("broken disk")}[call] })
+	if write("2", 1) == nil {
+		t.Fatal("the sync did not fail")
+	}
+	c.Fail(nil)
+	must(t, write("3", 2))
+	var got []string
+	for _, after := range []*Crash{c, c.AfterKill(), c.AfterRemount(), c.AfterKill().AfterPowerCut(1)} {
+		got = append(got, content(after, "/d/a"))
+	}
+	must(t, write("2", 1))
+	got = append(got, content(c.AfterPowerCut(0), "/d/a"))
+	if diff := cmp.Diff([]string{"123", "123", "1\x003", "1\x003", "123"}, got); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -6,6 +6,5 @@
 //
 // Durability follows POSIX. File content survives a power failure after
 // File.Sync. A creation, rename or removal survives after SyncDir on the parent
-// directory. Crash exposes code that assumes more. On some file systems, a Journal
-// does both for many files at once.
+// directory. Crash exposes code that assumes more.
 package vfs

@@ -31,9 +31,6 @@ type FS interface {
 	MkdirAll(name string) error
 	// SyncDir makes the entries of a directory durable.
 	SyncDir(name string) error
-	// OpenJournal returns the journal of the file system that contains name, or ErrNoJournal
-	// with the reason. name is an existing file whose timestamps the journal may change.
-	OpenJournal(name string) (Journal, error)
 	// Lock locks a file until the result is closed or the process exits. It returns
 	// *LockedError if the lock is held.
 	Lock(name string) (io.Closer, error)

@@ -238,8 +238,6 @@ func (m *memory) SyncDir(name string) error {
 	return nil
 }
 
-func (m *memory) OpenJournal(string) (Journal, error) { return nil, ErrNoJournal }
-
 func (m *memory) Lock(name string) (io.Closer, error) {
 	if _, err := m.OpenWrite(name); err != nil {
 		return nil, err

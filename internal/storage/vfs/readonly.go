@@ -28,7 +28,6 @@ func (readOnlyFS) Rename(from, _ string) error           { return readOnlyError(
 func (readOnlyFS) Remove(name string) error              { return readOnlyError("remove", name) }
 func (readOnlyFS) MkdirAll(name string) error            { return readOnlyError("mkdir", name) }
 func (readOnlyFS) Lock(name string) (io.Closer, error)   { return nil, readOnlyError("lock", name) }
-func (readOnlyFS) OpenJournal(string) (Journal, error)   { return nil, ErrNoJournal }
 func (readOnlyFS) SyncDir(string) error                  { return nil }
 
 type readOnlyFile struct {

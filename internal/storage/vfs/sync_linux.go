@@ -12,7 +12,7 @@ import (
 func (f osFile) Sync() error { return fileCall("fdatasync", f, sysFdatasync) }
 
 // fileCall makes a system call on f, and repeats it after an interruption.
-func fileCall(op string, f descriptor, call func(fd int) error) error {
+func fileCall(op string, f osFile, call func(fd int) error) error {
 	for {
 		err := call(int(f.Fd()))
 		if err == nil {

@@ -1,0 +1,274 @@
+package wal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"sync"
+
+	"kaasd/internal/storage/vfs"
+)
+
+const (
+	// MaxBytes is the largest size of a WAL. Each log is synced once for about that much, and a start
+	// after a crash reads all of it.
+	MaxBytes = 128 << 20
+
+	maxFiles     = 16
+	minFileBytes = 1 << 20 // unless that leaves fewer than two files
+
+	// A group below smallGroupBytes that extends its file adds up to maxZerosAhead. For a larger one, the
+	// zeros would cost the disk more than the metadata does.
+	smallGroupBytes = 128 << 10
+	maxZerosAhead   = 512 << 10
+)
+
+// zeros is written in pieces, because the kernel makes a page as large as the write that fills it. Each
+// later sync of a block would then have to look through that page.
+var zeros [32 << 10]byte
+
+// ErrFull reports that a group or the WAL has no space. Nothing was written.
+var ErrFull = errors.New("the write-ahead log is full")
+
+// Log is a log whose batches are copied.
+type Log interface {
+	// SyncedTo returns the offset below which its own files are durable, or math.MaxInt64 once it is
+	// deleted. offline means that this will not change. It must not wait.
+	SyncedTo() (offset int64, offline bool)
+}
+
+// Options configures a Writer.
+type Options struct {
+	FS       vfs.FS
+	Dir      string // exists durably
+	Epoch    int32  // the leader epoch of this run
+	MaxBytes int64  // of all files together
+
+	// Allocate is asked before the WAL gets another file, and refuses that with an error.
+	Allocate func(bytes int64) error
+}
+
+// Writer writes the WAL of one run. It is safe for concurrent use, but calls of Commit must not
+// overlap, and neither must calls of Release.
+type Writer struct {
+	o         Options
+	maxFiles  int
+	fileBytes int64 // a file takes no more groups from this position on
+
+	// Only Commit uses these.
+	sequence, previous uint64
+
+	mu      sync.Mutex // never held during I/O
+	all     []*file
+	used    []*file // those with groups that are not released, the oldest first
+	free    []*file
+	starved bool // the last commit has found no file
+}
+
+// file belongs to Commit while writing is set, and to Release once it is closed and not written.
+type file struct {
+	vfs.File
+	salt uint64
+	pos  int64 // of the next group
+	size int64 // bytes that have been written once
+
+	// Guarded by Writer.mu.
+	needs   map[Log]int64
+	last    uint64 // the sequence number of its last group
+	writing bool
+	closed  bool // it takes no more groups
+}
+
+// NewWriter returns a Writer without files. It creates them as they are needed.
+func NewWriter(o Options) *Writer {
+	files := min(max(o.MaxBytes/minFileBytes, 2), maxFiles)
+	each := o.MaxBytes / files
+	return &Writer{o: o, maxFiles: int(files), fileBytes: max(each-MaxGroupBytes, each/4)}
+}
+
+// Commit makes a group durable. After an error, its logs must sync their own files.
+func (w *Writer) Commit(g *Group) error {
+	w.sequence++
+	f := w.begin(g)
+	if f == nil {
+		if err := w.grow(); err != nil {
+			return err
+		}
+		f = w.begin(g)
+	}
+	ahead := int64(min(w.sequence*blockSize, maxZerosAhead)) // a broker that hardly writes needs few
+	err := f.append(g.encode(groupHeader{f.salt, w.sequence, w.previous}), min(f.pos+ahead, w.fileBytes))
+	if err == nil {
+		w.previous = w.sequence
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f.writing = false
+	f.closed = f.closed || err != nil || f.pos >= w.fileBytes
+	return err
+}
+
+// begin returns the file for a group, or nil if there is none.
+func (w *Writer) begin(g *Group) *file {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.used); n == 0 || w.used[n-1].closed {
+		w.starved = len(w.free) == 0
+		if w.starved {
+			return nil
+		}
+		largest := slices.MaxFunc(w.free, func(a, b *file) int { return cmp.Compare(a.size, b.size) })
+		w.free = slices.DeleteFunc(w.free, func(f *file) bool { return f == largest })
+		w.used = append(w.used, largest)
+	}
+	f := w.used[len(w.used)-1]
+	f.writing = true
+	f.last = w.sequence
+	for _, n := range g.needs {
+		f.needs[n.log] = n.next
+	}
+	return f
+}
+
+// grow adds a free file.
+func (w *Writer) grow() error {
+	number := len(w.all) // only this goroutine changes it
+	if number >= w.maxFiles || w.o.Allocate(w.fileBytes) != nil {
+		return ErrFull
+	}
+	name := path.Join(w.o.Dir, fileName(w.o.Epoch, number))
+	opened, err := w.o.FS.OpenWrite(name)
+	if err != nil {
+		return err
+	}
+	f := &file{File: opened, size: blockSize, needs: map[Log]int64{}}
+	err = f.reset(0)
+	if err == nil {
+		err = w.o.FS.SyncDir(w.o.Dir)
+	}
+	if err != nil {
+		opened.Close()
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.all = append(w.all, f)
+	w.free = append(w.free, f)
+	return nil
+}
+
+// reset durably invalidates the file's groups.
+func (f *file) reset(released uint64) error {
+	f.salt = rand.Uint64()
+	f.pos = blockSize
+	if _, err := f.WriteAt(fileHeader{f.salt, released}.encode(), 0); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
+// append writes and syncs a group. It writes no zeros from limit on.
+func (f *file) append(blocks []byte, limit int64) error {
+	if _, err := f.WriteAt(blocks, f.pos); err != nil {
+		return err
+	}
+	end := f.pos + int64(len(blocks))
+	size := max(f.size, end)
+	if end > f.size && len(blocks) < smallGroupBytes {
+		for size+int64(len(zeros)) <= limit {
+			if _, err := f.WriteAt(zeros[:], size); err != nil {
+				return err
+			}
+			size += int64(len(zeros))
+		}
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	f.pos, f.size = end, size
+	return nil
+}
+
+// Fill returns the part of the WAL that awaits a release, from 0 to 1. It is 0 if a release would free nothing.
+func (w *Writer) Fill() float64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.used) == 0 || !w.used[0].closed {
+		return 0
+	}
+	if w.starved {
+		return 1
+	}
+	return 1 - float64(w.maxFiles-len(w.all)+len(w.free))/float64(w.maxFiles)
+}
+
+// Seal makes the next group begin another file. It returns the logs that must sync their own files, and up
+// to which offset, for a release of all that has been written so far.
+func (w *Writer) Seal() map[Log]int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	needs := map[Log]int64{}
+	for _, f := range w.used {
+		f.closed = true
+		for log, next := range f.needs {
+			needs[log] = next
+		}
+	}
+	return needs
+}
+
+// Release frees the oldest files, as far as their logs have synced them. It first calls prepare for each.
+func (w *Writer) Release(prepare func() error) error {
+	for {
+		f, keep := w.releasable()
+		if f == nil {
+			return nil
+		}
+		var err error
+		if !keep {
+			if err := prepare(); err != nil {
+				return err
+			}
+			err = f.reset(f.last)
+		}
+		w.mu.Lock()
+		w.used = slices.Delete(w.used, 0, 1)
+		f.needs = map[Log]int64{}
+		if !keep && err == nil {
+			f.closed = false
+			w.free = append(w.free, f)
+			w.starved = false
+		}
+		w.mu.Unlock()
+		if err != nil {
+			return fmt.Errorf("release a file of the write-ahead log: %w", err)
+		}
+	}
+}
+
+// releasable returns the oldest file if it waits for no log. keep says that an offline log needs it.
+func (w *Writer) releasable() (f *file, keep bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.used) == 0 || !w.used[0].closed || w.used[0].writing {
+		return nil, false
+	}
+	for log, next := range w.used[0].needs {
+		synced, offline := log.SyncedTo()
+		if synced < next && !offline {
+			return nil, false
+		}
+		keep = keep || synced < next
+	}
+	return w.used[0], keep
+}
+
+// Close closes the files, and leaves them in place. No other call may overlap or follow it.
+func (w *Writer) Close() {
+	for _, f := range w.all {
+		f.Close()
+	}
+}

@@ -1,0 +1,289 @@
+package segment
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/limit"
+	"kaasd/internal/limit/turns"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment/wal"
+)
+
+const (
+	// maxCopyBytes is the most that a log commits through the WAL. More costs the disk mainly bandwidth,
+	// which a second copy would double.
+	maxCopyBytes = 64 << 10
+
+	// A group takes no further round of commits from groupBytes on. Every tenant has one commit in
+	// the first round, unless that alone reaches maxRoundBytes.
+	groupBytes    = 256 << 10
+	maxRoundBytes = 512 << 10
+
+	// commitDelay is how long a commit stays queued if no one waits for any. The other partitions of its
+	// request thus get into the same group.
+	commitDelay = time.Millisecond
+
+	// A waiter writes its group itself while groups take less than maxInlineTime. That saves two changes
+	// of goroutine, which matter only on such a disk. The waiter cannot be canceled meanwhile.
+	maxInlineTime = 2 * time.Millisecond
+)
+
+// groupCommit commits the small appends of all logs through the WAL, one group at a time. A group never
+// waits for more logs.
+type groupCommit struct {
+	store    *Store
+	wal      *wal.Writer // nil if there is none
+	isFast   atomic.Bool // see maxInlineTime
+	warnings limit.LogLimiter
+
+	// These belong to the goroutine that has set writing.
+	group   wal.Group
+	commits []copiedCommit
+
+	mu       sync.Mutex
+	writing  bool
+	delay    *time.Timer // nil until it is first needed
+	delaying bool        // delay is set
+	internal []*Log      // every tenant waits for these, so they go first
+	waiting  map[turns.Tenant]*tenantCommits
+	turns    []*tenantCommits // the values of waiting, the next one first
+}
+
+// tenantCommits are the queued logs of one tenant, the oldest first.
+type tenantCommits struct {
+	tenant turns.Tenant
+	logs   []*Log
+}
+
+// copiedCommit is a commit in the current group.
+type copiedCommit struct {
+	log *Log
+	to  position
+}
+
+// mayUseWAL reports whether a commit of the range is likely to go through the WAL. The metadata log is
+// read before any other, and under FlushOS a file does not stay open until its sync.
+func (l *Log) mayUseWAL(from, to position) bool {
+	cfg := l.cfg.Load()
+	if l.store.groups.wal == nil || cfg.Strict || cfg.Flush == storage.FlushOS || to.seg == nil {
+		return false
+	}
+	if from.seg == to.seg {
+		return to.size-from.size <= maxCopyBytes
+	}
+	return to.size <= maxCopyBytes
+}
+
+// enqueue queues the commit of a log.
+func (g *groupCommit) enqueue(l *Log, writer turns.Tenant) {
+	if writer == (turns.Tenant{}) {
+		writer = l.owner()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch t := g.waiting[writer]; {
+	case l.tp.IsInternal():
+		g.internal = append(g.internal, l)
+	case t != nil:
+		t.logs = append(t.logs, l)
+	default:
+		t = &tenantCommits{writer, []*Log{l}}
+		g.waiting[writer] = t
+		g.turns = append(g.turns, t)
+	}
+	// A timer that is set is left alone, because setting it can wake another thread.
+	if g.writing || g.delaying {
+		return
+	}
+	g.delaying = true
+	if g.delay == nil {
+		g.delay = time.AfterFunc(commitDelay, g.endDelay)
+		return
+	}
+	g.delay.Reset(commitDelay)
+}
+
+func (g *groupCommit) endDelay() {
+	g.mu.Lock()
+	g.delaying = false
+	g.mu.Unlock()
+	g.start(true)
+}
+
+// start has the queued commits written, unless that is under way. If inline is set, the first group
+// may be written during the call.
+func (g *groupCommit) start(inline bool) {
+	g.mu.Lock()
+	started := !g.writing && g.hasCommits() && g.store.startTask()
+	g.writing = g.writing || started
+	g.mu.Unlock()
+	if !started {
+		return
+	}
+	if inline && g.isFast.Load() && !g.writeGroup() {
+		return
+	}
+	go func() {
+		for g.writeGroup() {
+		}
+	}()
+}
+
+// hasCommits reports whether a log is queued. The caller holds mu.
+func (g *groupCommit) hasCommits() bool { return len(g.internal)+len(g.turns) > 0 }
+
+// writeGroup commits one group. If no commit is left, it ends the writing and returns false.
+func (g *groupCommit) writeGroup() (more bool) {
+	g.mu.Lock()
+	unserved := len(g.turns)
+	for g.group.Len() < maxRoundBytes {
+		var l *Log
+		if len(g.internal) > 0 {
+			l, g.internal = g.internal[0], g.internal[1:]
+		} else if len(g.turns) > 0 && (unserved > 0 || g.group.Len() < groupBytes) {
+			l = g.takeTurn()
+			unserved--
+		} else {
+			break
+		}
+		g.mu.Unlock()
+		g.add(l)
+		g.mu.Lock()
+	}
+	g.mu.Unlock()
+	g.commit()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.writing = g.hasCommits()
+	if !g.writing {
+		g.store.endTask()
+	}
+	return g.writing
+}
+
+// takeTurn removes the oldest log of the next tenant from the queue. The caller holds mu.
+func (g *groupCommit) takeTurn() *Log {
+	t := g.turns[0]
+	l := t.logs[0]
+	g.turns, t.logs = g.turns[1:], t.logs[1:]
+	if len(t.logs) > 0 {
+		g.turns = append(g.turns, t)
+	} else {
+		delete(g.waiting, t.tenant)
+	}
+	return l
+}
+
+// add begins the commit of a log, and copies its batches into the group. If that fails, the log
+// takes its own sync.
+func (g *groupCommit) add(l *Log) {
+	from, to := l.commit.begin(l)
+	switch {
+	case from.end >= to.end: // the log has been synced meanwhile
+		l.commit.finish(l, nil)
+	case l.failed.Load() == nil && l.mayUseWAL(from, to) && l.copyTo(&g.group, from, to):
+		g.commits = append(g.commits, copiedCommit{l, to})
+	default:
+		g.store.spawn(l.commitAlone)
+	}
+}
+
+// copyTo adds the batches of a range to the group, with an entry for each segment. It reports whether it
+// has added all of them.
+func (l *Log) copyTo(group *wal.Group, from, to position) bool {
+	list := l.segments()
+	first := lastBaseUpTo(list, from.end)
+	if first < 0 || list[first].base != from.end && list[first] != from.seg {
+		return false
+	}
+	left := int64(maxCopyBytes)
+	for _, seg := range list[first:] {
+		e := wal.Entry{TopicPartition: l.tp, ID: l.id, Base: seg.base, Next: to.end, StartsSegment: seg.base >= from.end}
+		start, end := int64(0), to.size
+		if !e.StartsSegment {
+			start, e.Base = from.size, from.end
+		}
+		if seg != to.seg { // it is sealed
+			end, e.Next = seg.size.Load(), seg.next.Load()
+		}
+		e.Size = int(end - start)
+		left -= end - start
+		if left < 0 || group.Add(walLog{l}, e, func(batches []byte) error { return seg.readAt(batches, start) }) != nil {
+			return false
+		}
+		if seg == to.seg {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *segment) readAt(p []byte, pos int64) error {
+	file, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.release()
+	_, err = readFull(file, p, pos)
+	return err
+}
+
+// commit writes the group, and finishes its commits.
+func (g *groupCommit) commit() {
+	defer func() {
+		g.group.Reset()
+		clear(g.commits)
+		g.commits = g.commits[:0]
+	}()
+	if len(g.commits) == 0 {
+		return
+	}
+	s, start := g.store, time.Now()
+	err := g.wal.Commit(&g.group)
+	took := time.Since(start)
+	g.isFast.Store(took < maxInlineTime)
+	s.releaseIfShort()
+	if err != nil {
+		g.warn(err)
+		for _, c := range g.commits {
+			s.spawn(c.log.commitAlone)
+		}
+		return
+	}
+	s.metrics.syncTime.Observe(took.Seconds())
+	s.metrics.syncedTogether.Add(float64(len(g.commits)))
+	if took > slowCommit {
+		s.noteContention()
+	}
+	for _, c := range g.commits {
+		l := c.log
+		l.commit.advance(c.to)
+		l.backlog.Remove(c.to.end)
+		if l.mu.TryLock() {
+			l.publishAndUnlock()
+		} else { // a write may hold it for as long as the disk likes
+			s.spawn(func() {
+				l.mu.Lock()
+				l.publishAndUnlock()
+			})
+		}
+		l.commit.finish(l, nil)
+	}
+}
+
+// warn reports a failure of the WAL. No record is lost by it.
+func (g *groupCommit) warn(err error) {
+	if errors.Is(err, wal.ErrFull) {
+		return
+	}
+	g.store.metrics.errors.WithLabelValues("wal").Inc()
+	if suppressed, ok := g.warnings.Allow("", "", time.Now()); ok {
+		g.store.log.Warn("cannot use the write-ahead log; partitions sync their own files, which is slower",
+			zap.Error(err), limit.Suppressed(suppressed))
+	}
+}

@@ -1,0 +1,85 @@
+package segment
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync"
+)
+
+const (
+	// A release begins when this part of the WAL is used. The later, the more each sync of a log covers.
+	releaseFrom = 0.5
+
+	// A release syncs one log at a time, which leaves the disk's queue to the commits. From hurryFrom on,
+	// the WAL is about to run out, and it syncs flushConcurrency logs.
+	hurryFrom = 0.8
+)
+
+// walLog is a Log as the WAL sees it.
+type walLog struct{ *Log }
+
+func (l walLog) SyncedTo() (offset int64, offline bool) {
+	if l.deleted.Load() {
+		return math.MaxInt64, false
+	}
+	offline = l.failed.Load() != nil // first, so that the offset is final
+	return l.commit.syncedEnd.Load(), offline
+}
+
+// releaseIfShort begins a release if the WAL needs one.
+func (s *Store) releaseIfShort() {
+	if s.groups.wal.Fill() < releaseFrom || !s.releasing.TryLock() {
+		return
+	}
+	started := s.spawn(func() {
+		defer s.releasing.Unlock()
+		s.releaseLocked()
+	})
+	if !started {
+		s.releasing.Unlock()
+	}
+}
+
+// releaseWAL syncs the logs that have copies in the WAL, and frees its files for reuse.
+func (s *Store) releaseWAL() {
+	if s.groups.wal != nil {
+		s.releasing.Lock()
+		defer s.releasing.Unlock()
+		s.releaseLocked()
+	}
+}
+
+func (s *Store) releaseLocked() {
+	w := s.groups.wal
+	needs := w.Seal()
+	var logs []*Log
+	for l := range needs {
+		logs = append(logs, l.(walLog).Log)
+	}
+	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(a.serial, b.serial) })
+	var wg sync.WaitGroup
+	synced, running := make(chan struct{}, flushConcurrency), 0
+	for _, l := range logs {
+		for running == flushConcurrency || running > 0 && w.Fill() < hurryFrom {
+			<-synced
+			running--
+		}
+		if s.isClosing() { // the shutdown syncs every log
+			break
+		}
+		if l.commit.syncedEnd.Load() >= needs[walLog{l}] {
+			continue
+		}
+		running++
+		wg.Go(func() {
+			_ = l.sync(true) // it logs its errors, and the WAL keeps the copies
+			synced <- struct{}{}
+		})
+	}
+	wg.Wait()
+	// A deleted log needs no sync. If a power failure undid its deletion, it would seem to have lost records.
+	if err := w.Release(s.syncDeletions); err != nil {
+		s.groups.warn(err)
+	}
+}

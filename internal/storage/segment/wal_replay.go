@@ -1,0 +1,334 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/segment/wal"
+	"kaasd/internal/storage/vfs"
+)
+
+// walVolumePart is the part of a small volume that the WAL may take.
+const walVolumePart = 32
+
+func walDir(dataDir string) string { return path.Join(dataDir, wal.Dir) }
+
+// prepareWAL creates the WAL's directory, and notes in p which of its files count. The caller
+// then makes both durable.
+func (s *Store) prepareWAL(p *properties) error {
+	if p.hasWAL && !s.clean {
+		var err error
+		if s.replay, err = wal.Read(s.o.FS, walDir(s.o.Dir), p.walEpoch); err != nil {
+			return fmt.Errorf("read the write-ahead log: %w", err)
+		}
+		if s.replay.Damage != "" {
+			s.log.Error("the write-ahead log is damaged, and acknowledged records may be lost; recovering as after lost writes",
+				zap.String("evidence", s.replay.Damage))
+			p.markLost()
+		}
+	} else {
+		p.walEpoch = p.epoch
+	}
+	if s.o.InMemory {
+		return nil
+	}
+	err := s.o.FS.MkdirAll(walDir(s.o.Dir))
+	if errors.Is(err, vfs.ErrFull) { // the broker must start, so that a topic can be deleted
+		s.log.Warn("the disk has no space for a write-ahead log; until a restart, partitions sync their own files", zap.Error(err))
+	} else if err != nil {
+		return fmt.Errorf("create the write-ahead log: %w", err)
+	}
+	p.hasWAL = err == nil
+	return nil
+}
+
+// startWAL removes the files that have been replayed, and lets commits use the WAL.
+func (s *Store) startWAL() error {
+	if !s.props.Load().hasWAL {
+		return nil
+	}
+	size := min(s.o.WALBytes, s.o.MaxUnwrittenBytes) // its logs have up to that much in the page cache
+	if total, err := s.o.FS.Total(s.o.Dir); err == nil {
+		size = min(size, total/walVolumePart)
+	}
+	if s.needsReplay() {
+		s.log.Warn("keeping the write-ahead log for the next start, because some partitions could not be recovered",
+			zap.Int64("bytes", s.replay.Bytes))
+		size -= s.replay.Bytes
+	} else if err := s.dropReplayed(); err != nil {
+		return err
+	}
+	if size <= 0 {
+		return nil
+	}
+	s.groups.wal = wal.NewWriter(wal.Options{
+		FS: s.o.FS, Dir: walDir(s.o.Dir), Epoch: s.epoch, MaxBytes: size, Allocate: s.disk.allocateWAL,
+	})
+	return nil
+}
+
+// needsReplay reports whether the WAL of an earlier run has the only durable copy of some batches.
+func (s *Store) needsReplay() bool {
+	return s.replay != nil && slices.ContainsFunc(s.all(), func(l *Log) bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.copies != nil
+	})
+}
+
+// dropReplayed removes the files of the earlier runs.
+func (s *Store) dropReplayed() error {
+	if s.replay != nil {
+		s.replay.Close()
+		s.replay = nil
+	}
+	// If a crash left only some of the files, they would look like damage.
+	if err := s.updateProperties(func(p *properties) { p.walEpoch = s.epoch }); err != nil {
+		return err
+	}
+	s.removeWAL(s.epoch)
+	return nil
+}
+
+// removeWAL removes the files of the runs before a leader epoch, which must not count anymore.
+func (s *Store) removeWAL(epoch int32) {
+	if err := wal.Remove(s.o.FS, walDir(s.o.Dir), epoch); err != nil {
+		s.log.Warn("cannot remove old files of the write-ahead log", zap.Error(err))
+	}
+}
+
+// closeWAL follows the shutdown of all logs. The marker of a clean shutdown makes the files obsolete.
+func (s *Store) closeWAL(clean bool) {
+	if s.replay != nil {
+		s.replay.Close()
+	}
+	if s.groups.wal != nil {
+		s.groups.wal.Close()
+	}
+	if clean && s.props.Load().hasWAL {
+		s.removeWAL(s.epoch + 1)
+	}
+}
+
+// withReplayedDirs adds to the entries of the data directory those that the replay must create.
+func (s *Store) withReplayedDirs(names []string) []string {
+	if s.replay == nil {
+		return names
+	}
+	all := names
+	for tp, c := range s.replay.Logs {
+		_, exists := slices.BinarySearch(names, tp.String())
+		l := s.logs[tp]
+		// The directory of a synced log was durable. It has been deleted, or is reported as lost.
+		synced := c.List[0].Base > 0 || l != nil && l.id == c.ID && l.checkpointed.recoveryPoint > 0
+		if !exists && !synced {
+			all = append(all, tp.String())
+		}
+	}
+	return all
+}
+
+// claimCopies gives the log its copies in the WAL, unless they are of a deleted topic. hasID says that
+// its directory has a topic ID. The caller holds mu.
+//
+// A directory is created only after the earlier deletions are durable (ensureDir), so one with
+// another ID is newer than the copies. One without an ID has never been synced, and the WAL has
+// all that was acknowledged in it.
+func (l *Log) claimCopies(hasID bool) {
+	if l.store.replay == nil || l.store.replay.Logs[l.tp] == nil {
+		return
+	}
+	c := l.store.replay.Logs[l.tp]
+	if c.ID != l.id && !hasID && c.List[0].Base == 0 {
+		l.setID(c.ID)
+		l.checkpointed = nil
+	}
+	if c.ID == l.id {
+		l.copies = c.List
+	}
+}
+
+func (l *Log) hasCopiesAfter(offset int64) bool {
+	return slices.ContainsFunc(l.copies, func(c wal.Copy) bool { return c.Next > offset })
+}
+
+// continuing returns the log's copies that end after the batches found so far. Those of a run before the last
+// batch were lost behind damage, and their offsets have been used again.
+func (r *recovery) continuing() []wal.Copy {
+	epoch := int32(-1)
+	if epochs := r.epochs.TruncateEnd(r.end); len(epochs) > 0 {
+		epoch = epochs[len(epochs)-1].Epoch
+	}
+	i := slices.IndexFunc(r.l.copies, func(c wal.Copy) bool { return c.Next > r.end && c.Epoch >= epoch })
+	if i < 0 {
+		return nil
+	}
+	return r.l.copies[i:]
+}
+
+// walReplaces reports whether the replay will append at least as many bytes as a truncation removes.
+func (r *recovery) walReplaces(bytes int64) bool {
+	end := r.end
+	for _, c := range r.continuing() {
+		if c.Base <= end && c.Next > end {
+			end = c.Next
+			bytes -= int64(c.Size())
+		}
+	}
+	return end > r.end && bytes <= 0
+}
+
+// replay appends the copies that continue the log.
+func (r *recovery) replay() error {
+	if r.l.copies == nil {
+		return nil
+	}
+	if err := r.l.ensureDir(r.st); err != nil {
+		return err
+	}
+	var data []byte
+	for _, c := range r.continuing() {
+		if c.Next <= r.end {
+			continue
+		}
+		if c.Base > r.end {
+			return nil
+		}
+		data = slices.Grow(data[:0], c.Size())[:c.Size()]
+		if err := c.Read(data); err != nil {
+			return err
+		}
+		if err := r.appendCopy(c, data); err != nil {
+			return fmt.Errorf("replay the write-ahead log: %w", err)
+		}
+	}
+	return nil
+}
+
+// checkReplayed reports copies that do not continue the log. A directory without an ID is exempt, because
+// it may be that of a deleted topic, whose synced files are gone.
+func (r *recovery) checkReplayed() error {
+	if len(r.continuing()) == 0 || !r.hadID {
+		return nil
+	}
+	r.l.store.metrics.countGap()
+	r.l.logger().Error("acknowledged batches are lost: the write-ahead log does not continue the log", zap.Int64("end_offset", r.end))
+	return r.l.store.updateProperties((*properties).markLost)
+}
+
+// appendCopy appends those batches of a copy that the log lacks, up to the first that is invalid.
+func (r *recovery) appendCopy(c wal.Copy, data []byte) error {
+	for len(data) > 0 {
+		b := record.Batch(data)
+		if len(b) < record.HeaderSize || b.Size() < record.HeaderSize || b.Size() > int64(len(b)) {
+			return nil
+		}
+		b, data = b[:b.Size()], data[b.Size():]
+		if b.NextOffset() <= r.end {
+			continue
+		}
+		if b.BaseOffset() != r.end || b.Check() != nil {
+			return nil
+		}
+		seg, err := r.segmentForCopy(c.StartsSegment && c.Base == r.end)
+		if err != nil {
+			return err
+		}
+		// A sync of these offsets has been lost or has never run.
+		r.verifyFrom, r.rewritten = min(r.verifyFrom, r.end), nil
+		if err := r.appendBatch(seg, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// segmentForCopy returns the segment for the next batch. The log rolls where it did before the crash.
+func (r *recovery) segmentForCopy(starts bool) (*segment, error) {
+	if n := len(r.list); n > 0 {
+		last := r.list[n-1]
+		if last != r.replayed {
+			if err := r.checkShared(); err != nil {
+				return nil, err
+			}
+		}
+		if last.size.Load() == 0 || !starts && !last.shared {
+			r.replayed = last
+			return last, nil
+		}
+		r.st.pending = append(r.st.pending, sealed{last, last.live, nil})
+	}
+	if err := r.addSegment(r.end); err != nil {
+		return nil, err
+	}
+	r.replayed = r.list[len(r.list)-1]
+	return r.replayed, nil
+}
+
+// syncRecovered makes a log durable that has been loaded at startup. Its copies are then obsolete, and its
+// first commit can use the WAL.
+func (l *Log) syncRecovered() {
+	l.mu.Lock()
+	loaded := l.state != nil
+	l.mu.Unlock()
+	if loaded && l.sync(true) == nil { // it logs its errors
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.copies = nil
+	}
+}
+
+// ErrNotReplayed reports a directory whose logs lack records that only its write-ahead log has.
+var ErrNotReplayed = errors.New("has records that are only in its write-ahead log")
+
+// CheckReplayed fails with ErrNotReplayed if a reader of the logs alone would miss acknowledged records. The
+// directory must not be in use.
+func CheckReplayed(fsys vfs.FS, dir string) error {
+	names, p, err := inspectDir(fsys, dir)
+	if err != nil || !p.hasWAL || slices.Contains(names, cleanFile) {
+		return err
+	}
+	contents, err := wal.Read(fsys, walDir(dir), p.walEpoch)
+	if err != nil {
+		return fmt.Errorf("read the write-ahead log of %s: %w", dir, err)
+	}
+	defer contents.Close()
+	for tp, c := range contents.Logs {
+		if !holdsCopies(fsys, path.Join(dir, tp.String()), c) {
+			return fmt.Errorf("data directory %s %w, such as those of %s (start the broker once, and stop it with SIGTERM)",
+				dir, ErrNotReplayed, tp)
+		}
+	}
+	return nil
+}
+
+// holdsCopies reports whether a partition's directory reaches the end of its copies, or has a later topic.
+func holdsCopies(fsys vfs.FS, dir string, c *wal.Copies) bool {
+	id, _ := readMetadata(fsys, dir)
+	if id != c.ID {
+		return !id.IsZero()
+	}
+	names, _ := fsys.ReadDir(dir)
+	end := int64(-1)
+	for _, name := range slices.Backward(names) {
+		base, ok := parseBase(name, logSuffix)
+		if !ok {
+			continue
+		}
+		next, err := readSegmentEnd(fsys, path.Join(dir, name), base)
+		lastIsShort := end < 0 && next < c.List[len(c.List)-1].Next
+		if err != nil || lastIsShort || next < end {
+			return false
+		}
+		end = base
+		if base <= c.List[0].Base {
+			break
+		}
+	}
+	return end >= 0
+}
