@@ -12,6 +12,9 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
+// SeriesBytes is about the memory that one series takes during a scrape.
+const SeriesBytes = 350
+
 // Source computes many series at each scrape. A prometheus.Collector would allocate, check and
 // sort the labels of every sample, which takes most of a scrape of thousands of pools.
 type Source interface {

@@ -47,7 +47,7 @@ func TestReloadAuditsEachChange(t *testing.T) {
 		}
 		write(tt.old)
 		core, logs := observer.New(zap.InfoLevel)
-		f, err := Open(path, func(kafka.Entity, string, float64) error { return nil }, 0, func(*Policy) {}, zap.New(core), prometheus.NewRegistry())
+		f, err := Open(path, func(kafka.Entity, string, float64) error { return nil }, Memory{}, func(*Policy) {}, zap.New(core), prometheus.NewRegistry())
 		if err != nil {
 			t.Fatal(err)
 		}

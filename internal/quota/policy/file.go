@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/input/textfile"
 	"kaasd/internal/input/watch"
 )
 
@@ -15,22 +14,21 @@ import (
 // use.
 type File struct {
 	*watch.Reloader
-	path  string
-	check QuotaChecker
-	// reloadMemory is the budget in bytes for parsing a new version; 0 is unlimited.
-	reloadMemory int64
-	apply        func(*Policy)
-	log, audit   *zap.Logger
+	path       string
+	check      QuotaChecker
+	memory     Memory
+	apply      func(*Policy)
+	log, audit *zap.Logger
 
 	// Guarded by the Reloader.
 	active *Policy // nil before the first version
 	hash   string  // of the active content
 }
 
-// Open loads the file. It passes this and every later valid version to apply. A later
-// version is rejected if parsing it would take more than half of a non-zero memoryLimit.
-func Open(path string, check QuotaChecker, memoryLimit int64, apply func(*Policy), log *zap.Logger, reg prometheus.Registerer) (*File, error) {
-	f := &File{path: path, check: check, reloadMemory: memoryLimit / 2, apply: apply, log: log.Named("policy"), audit: log.Named("audit")}
+// Open loads the file. It passes this and every later valid version to apply.
+// A version that exceeds memory is rejected.
+func Open(path string, check QuotaChecker, memory Memory, apply func(*Policy), log *zap.Logger, reg prometheus.Registerer) (*File, error) {
+	f := &File{path: path, check: check, memory: memory, apply: apply, log: log.Named("policy"), audit: log.Named("audit")}
 	source := watch.Source{Name: "quota policy", File: path, Load: f.load, Metrics: watch.NewMetrics(reg, "kaasd_quota_policy", "the quota policy file")}
 	var err error
 	if f.Reloader, err = watch.NewReloader(source, watch.DefaultOptions(), f.log); err != nil {
@@ -48,13 +46,7 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	if hash == f.hash {
 		return false, "", nil
 	}
-	if err := f.checkMemory(data); err != nil {
-		if a.Trigger != watch.TriggerStart {
-			return false, "", err
-		}
-		f.log.Warn("changes to the quota policy will require a restart", zap.Error(err))
-	}
-	p, err := Parse(f.path, data, f.check)
+	p, err := f.parse(data, a.Trigger == watch.TriggerStart)
 	if err != nil {
 		return false, "", err
 	}
@@ -71,13 +63,20 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	return true, "", nil
 }
 
-func (f *File) checkMemory(data []byte) error {
-	needed := int64(textfile.CountYAMLValues(data)) * textfile.YAMLValueBytes
-	if f.reloadMemory == 0 || needed <= f.reloadMemory {
-		return nil
+// parse rejects a file that needs too much memory. At the start, no client competes with the parser.
+func (f *File) parse(data []byte, atStart bool) (*Policy, error) {
+	if err := f.memory.check(f.path+": reloading the file", parsing(data)); err != nil {
+		if !atStart {
+			return nil, err
+		}
+		f.log.Warn("changes to the quota policy will require a restart", zap.Error(err))
 	}
-	return fmt.Errorf("%s: reloading the file needs about %d MiB, more than half of memory.limit (shorten the file, or raise memory.limit and restart)",
-		f.path, needed>>20)
+	p, err := Parse(f.path, data, f.check)
+	if err != nil {
+		return nil, err
+	}
+	what := fmt.Sprintf("%s: a policy with %d pools, %d topic rules and %d quotas", f.path, len(p.Pools), len(p.Topics), len(p.Quotas))
+	return p, f.memory.check(what, f.memory.serving(p))
 }
 
 // Status returns the state of reloading and the SHA-256 of the active content.
