@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -83,29 +84,39 @@ func listing[T any](local func(report.StatusFilter) T, merge func([]T, report.St
 
 // route returns the route of v, and makes v available to other brokers.
 func (v view[T]) route(s *Server, path, description string) route {
-	s.peerViews[path] = func(query string) (any, error) { return v.local(query, true) }
-	return route{path, false, description, func(w http.ResponseWriter, r *http.Request) {
-		response, err := v.respond(r.Context(), s, path, r.URL.RawQuery)
-		if err != nil {
-			writeText(w, http.StatusBadRequest, err.Error()+"\n")
-			return
-		}
-		writeJSON(w, response)
-	}}
+	b := newBuilder()
+	s.peerViews[path] = peerView{b, func(query string) (any, error) { return v.local(query, true) }}
+	return route{path, false, description, s.listings.handler(b, func(r *http.Request) reply { return v.reply(s, path, r) })}
 }
 
-func (v view[T]) respond(ctx context.Context, s *Server, path, query string) (own T, err error) {
+func (v view[T]) reply(s *Server, path string, r *http.Request) reply {
+	query := r.URL.RawQuery
 	q, _ := url.ParseQuery(query) // local reports a malformed query
 	if q.Has("brokers") && q.Get("brokers") != "all" {
-		return own, fmt.Errorf("brokers=%q must be all", q.Get("brokers"))
+		return errorReply(http.StatusBadRequest, fmt.Errorf("brokers=%q must be all", q.Get("brokers")))
 	}
 	peers := s.peers()
 	all := q.Has("brokers") && peers != nil
-	own, err = v.local(query, all)
-	if err != nil || !all {
-		return own, err
+	own, err := v.local(query, all)
+	if err != nil {
+		return errorReply(http.StatusBadRequest, err)
 	}
+	if !all {
+		return jsonReply(own)
+	}
+	return reply{
+		bytes: func(most int64) int64 {
+			copies := int64(len(peers.Others())) + 2 // each broker's part, and the result
+			return copies * jsonReply(own).bytes(most)
+		},
+		// The calls come after the route's builder is free. Otherwise two brokers would wait for each other's.
+		write: func(w http.ResponseWriter) { writeJSON(w, v.withPeers(r.Context(), s, own, path, query)) },
+	}
+}
 
+// withPeers combines own with the parts of the other brokers.
+func (v view[T]) withPeers(ctx context.Context, s *Server, own T, path, query string) T {
+	peers := s.peers()
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	others := peers.Others()
@@ -133,7 +144,7 @@ func (v view[T]) respond(ctx context.Context, s *Server, path, query string) (ow
 		c.Included = append(c.Included, id)
 	}
 	slices.Sort(c.Included)
-	return v.merge(parts, query, c), nil
+	return v.merge(parts, query, c)
 }
 
 // peers returns nil on a single node.
@@ -144,17 +155,30 @@ func (s *Server) peers() Peers {
 	return s.deps.Peers()
 }
 
-// ServePeer returns this broker's part of a view that another broker combines.
-func (s *Server) ServePeer(path, query string) ([]byte, error) {
-	local := s.peerViews[path]
-	if local == nil {
+// peerView is what other brokers can call of a view.
+type peerView struct {
+	builder builder
+	local   func(query string) (any, error)
+}
+
+// ServePeer returns this broker's part of a view that another broker combines. That broker's gate
+// bounds its calls.
+func (s *Server) ServePeer(ctx context.Context, path, query string) ([]byte, error) {
+	v, ok := s.peerViews[path]
+	if !ok {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "this release has no route %s", path)
 	}
-	part, err := local(query)
-	if err != nil {
-		return nil, kafka.Errorf(kafka.InvalidRequest, "%v", err)
+	var part any
+	var invalid error
+	if err := v.builder.run(ctx, func() { part, invalid = v.local(query) }); err != nil {
+		return nil, err
 	}
-	return json.Marshal(part)
+	if invalid != nil {
+		return nil, kafka.Errorf(kafka.InvalidRequest, "%v", invalid)
+	}
+	var body bytes.Buffer
+	err := encodeJSON(&body, part)
+	return body.Bytes(), err
 }
 
 // roster remembers brokers for historyLength, because one that fails loses its registration.

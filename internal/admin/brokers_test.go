@@ -25,11 +25,11 @@ type fakePeers struct {
 
 func (p *fakePeers) Others() []kafka.BrokerID { return p.ids }
 
-func (p *fakePeers) Call(_ context.Context, id kafka.BrokerID, path, query string) ([]byte, error) {
+func (p *fakePeers) Call(ctx context.Context, id kafka.BrokerID, path, query string) ([]byte, error) {
 	if p.servers[id] == nil {
 		return nil, errors.New("unreachable")
 	}
-	return p.servers[id].ServePeer(path, query)
+	return p.servers[id].ServePeer(ctx, path, query)
 }
 
 // fixedLedger has one pool with these groups and connections, and a limit of 10 on each.

@@ -92,22 +92,21 @@ const (
 	LogOnline  LogState = "online"
 )
 
-func (s *Server) cluster(w http.ResponseWriter, r *http.Request) {
+func (s *Server) cluster(r *http.Request) reply {
 	f, _, err := parseFilterWith(r.URL.RawQuery, "search", "limit")
 	if err != nil {
-		writeText(w, http.StatusBadRequest, err.Error()+"\n")
-		return
+		return errorReply(http.StatusBadRequest, err)
 	}
-	switch c, logs, err := s.deps.Cluster(); {
+	c, logs, err := s.deps.Cluster()
+	switch {
 	case errors.Is(err, ErrSingleNode):
-		writeText(w, http.StatusNotFound, err.Error()+"\n")
+		return errorReply(http.StatusNotFound, err)
 	case err != nil:
-		writeText(w, http.StatusServiceUnavailable, err.Error()+"\n")
-	default:
-		c.AsOf = time.Now().UTC()
-		c.addLogs(logs, f)
-		writeJSON(w, c)
+		return errorReply(http.StatusServiceUnavailable, err)
 	}
+	c.AsOf = time.Now().UTC()
+	c.addLogs(logs, f)
+	return jsonReply(c)
 }
 
 // addLogs counts all logs and lists those that match.

@@ -53,5 +53,5 @@ func (s *Server) connections(f report.StatusFilter) Connections {
 		}
 	}
 	slices.SortFunc(matches, func(a, b Connection) int { return cmp.Compare(a.ID, b.ID) })
-	return Connections{AsOf: time.Now().UTC(), Matched: len(matches), Connections: matches[:min(len(matches), f.Limit)]}
+	return Connections{AsOf: time.Now().UTC(), Matched: len(matches), Connections: first(matches, f.Limit)}
 }

@@ -25,8 +25,8 @@
 //
 // The endpoints are unauthenticated unless Options.WebConfig adds TLS or basic
 // authentication; see package webconfig. POST requests from web pages are
-// rejected. The number of connections and the CPU time of TLS handshakes are
-// limited.
+// rejected. The number of connections, the CPU time of TLS handshakes and the
+// memory of scrapes and listings are limited; see gate.go. Probes never wait.
 //
 // Every response has security headers and is not cacheable, except those that
 // net/http generates for malformed requests: 400, 417, 431, 501, 505, and plain

@@ -10,20 +10,31 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/limit"
+	"kaasd/internal/metric"
 )
 
 // metrics returns the handler of /metrics. If a collector fails or panics, it
-// logs the error and serves the remaining metrics.
+// logs the error and serves the remaining metrics. Scrapes have a gate of their own,
+// so that no listing delays them.
 func (s *Server) metrics() http.HandlerFunc {
 	var limiter limit.LogLimiter
-	gather := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+	return newGate(s.o.responseBudget()).handler(newBuilder(), func(r *http.Request) reply {
 		families, err := s.deps.Metrics.Gather()
 		if err != nil {
 			if n, ok := limiter.Allow("", "", time.Now()); ok {
 				s.log.Error("some metrics could not be collected", zap.Error(err), limit.Suppressed(n))
 			}
 		}
-		return families, err
+		gathered := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, err })
+		options := promhttp.HandlerOpts{EnableOpenMetrics: true, ErrorHandling: promhttp.ContinueOnError}
+		return reply{
+			bytes: func(int64) (bytes int64) {
+				for _, f := range families {
+					bytes += int64(len(f.Metric)) * metric.SeriesBytes
+				}
+				return bytes
+			},
+			write: func(w http.ResponseWriter) { promhttp.HandlerFor(gathered, options).ServeHTTP(w, r) },
+		}
 	})
-	return promhttp.HandlerFor(gather, promhttp.HandlerOpts{EnableOpenMetrics: true, ErrorHandling: promhttp.ContinueOnError}).ServeHTTP
 }

@@ -163,7 +163,7 @@ func (all Tenants) fullest(n int) Tenants {
 		return cmp.Or(cmp.Compare(highest(b), highest(a)), cmp.Compare(a.User, b.User), cmp.Compare(a.Pool, b.Pool))
 	})
 	all.Matched = len(all.Tenants)
-	all.Tenants = all.Tenants[:min(n, all.Matched)]
+	all.Tenants = first(all.Tenants, n)
 	return all
 }
 

@@ -3,8 +3,6 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -37,18 +35,6 @@ type Policy struct {
 	WindowSeconds float64   `json:"window_seconds"`
 	report.PolicyStatus
 	Brokers *Coverage `json:"brokers,omitempty"`
-}
-
-// filtered returns the handler of a JSON route that accepts the given parameters.
-func filtered(respond func(report.StatusFilter, url.Values) any, parameters ...string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		f, q, err := parseFilterWith(r.URL.RawQuery, parameters...)
-		if err != nil {
-			writeText(w, http.StatusBadRequest, err.Error()+"\n")
-			return
-		}
-		writeJSON(w, respond(f, q))
-	}
 }
 
 func parseUsageFilter(query string) (report.UsageFilter, error) {

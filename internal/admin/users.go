@@ -2,10 +2,8 @@ package admin
 
 import (
 	"cmp"
-	"net/url"
+	"net/http"
 	"slices"
-
-	"kaasd/internal/quota/report"
 )
 
 // Users is the response of /v1/users, sorted by name.
@@ -26,7 +24,11 @@ type User struct {
 	Reason   string             `json:"reason,omitempty"` // why the user cannot log in
 }
 
-func (s *Server) users(f report.StatusFilter, _ url.Values) any {
+func (s *Server) users(r *http.Request) reply {
+	f, _, err := parseFilterWith(r.URL.RawQuery, "user", "limit")
+	if err != nil {
+		return errorReply(http.StatusBadRequest, err)
+	}
 	matches := []User{}
 	for _, u := range s.deps.Users() {
 		if f.User != nil && *f.User != u.Name {
@@ -38,5 +40,5 @@ func (s *Server) users(f report.StatusFilter, _ url.Values) any {
 		matches = append(matches, u)
 	}
 	slices.SortFunc(matches, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
-	return Users{len(matches), matches[:min(len(matches), cmp.Or(f.Limit, len(matches)))]}
+	return jsonReply(Users{len(matches), first(matches, cmp.Or(f.Limit, len(matches)))})
 }

@@ -17,8 +17,8 @@ var getView = peer.Method[viewRequest, []byte]{Name: "admin/view"}
 
 // serveViews lets the other brokers include this one in their HTTP responses.
 func (c *clusterBackend) serveViews() {
-	getView.Handle(c.peers, func(_ context.Context, req viewRequest) ([]byte, error) {
-		return c.b.admin.ServePeer(req.Path, req.Query)
+	getView.Handle(c.peers, func(ctx context.Context, req viewRequest) ([]byte, error) {
+		return c.b.admin.ServePeer(ctx, req.Path, req.Query)
 	})
 }
 
