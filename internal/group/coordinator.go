@@ -61,6 +61,25 @@ func (c *Coordinator) Count(prefix string) int {
 	return s.names.Count(prefix)
 }
 
+// MemberBytes estimates the memory of a group's members, and so of their description.
+func (c *Coordinator) MemberBytes(name string) (bytes int64) {
+	g := c.shard.Load().find(name)
+	g.read(func() { bytes = g.members.Size() })
+	return bytes
+}
+
+// OffsetBytes is MemberBytes for the group's committed offsets and delivery state.
+func (c *Coordinator) OffsetBytes(name string) (bytes int64) {
+	g := c.shard.Load().find(name)
+	g.read(func() {
+		bytes = g.offsets.bytes
+		if m, ok := g.share(); ok {
+			bytes += m.StateSize()
+		}
+	})
+	return bytes
+}
+
 // Listing is a group as ListGroups reports it.
 type Listing struct {
 	Name, Type, ProtocolType, State string

@@ -41,24 +41,33 @@ func (h *Handlers) fileACLs() *auth.Index {
 	return nil
 }
 
-// findACLs returns the distinct ACLs that the client sees and f matches, sorted. A tenant's admin
+// matchingACLs yields the ACLs that the client sees and f matches. A tenant's admin
 // sees only those of the tenant.
-func (c *call) findACLs(f kafka.ACLFilter, admin *stored.Tenant, sources ...*auth.Index) []listedACL {
-	var found []listedACL
-	for _, index := range sources {
-		for a := range c.candidateACLs(index, f, admin) {
-			local, inside := c.names.LocalACL(a)
-			visible := inside && (admin == nil || auth.BelongsTo(admin, a))
-			if visible && f.Matches(local) {
-				found = append(found, listedACL{a, local})
+func (c *call) matchingACLs(f kafka.ACLFilter, admin *stored.Tenant, sources ...*auth.Index) iter.Seq[listedACL] {
+	return func(yield func(listedACL) bool) {
+		for _, index := range sources {
+			for a := range c.candidateACLs(index, f, admin) {
+				local, inside := c.names.LocalACL(a)
+				visible := inside && (admin == nil || auth.BelongsTo(admin, a))
+				if visible && f.Matches(local) && !yield(listedACL{a, local}) {
+					return
+				}
 			}
 		}
 	}
+}
+
+// bytesPerACL covers a listedACL and its part of a response, in which each ACL may have its own resource.
+const bytesPerACL = 384
+
+// sortedACLs lists an ACL once, even if several sources have it.
+func sortedACLs(matches iter.Seq[listedACL]) []listedACL {
+	found := slices.Collect(matches)
 	slices.SortFunc(found, func(a, b listedACL) int { return a.stored.Compare(b.stored) })
 	return slices.Compact(found)
 }
 
-// candidateACLs yields the ACLs that findACLs must look at.
+// candidateACLs yields the ACLs that matchingACLs must look at.
 func (c *call) candidateACLs(index *auth.Index, f kafka.ACLFilter, admin *stored.Tenant) iter.Seq[kafka.ACL] {
 	switch {
 	case f.Name != nil:

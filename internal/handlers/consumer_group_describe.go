@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/group/consumer"
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
@@ -15,6 +16,9 @@ import (
 func (h *Handlers) consumerGroupDescribe(c *call, req *message.ConsumerGroupDescribeRequest) (*message.ConsumerGroupDescribeResponse, error) {
 	groups, err := distinctNames(req.GroupIDs)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
 	resp := new(message.ConsumerGroupDescribeResponse)

@@ -88,7 +88,7 @@ func (c *call) removeACLs(filters []kafka.ACLFilter, inFile *auth.Index) ([][]li
 			if errs[i] = f.Check(); errs[i] != nil {
 				continue
 			}
-			found[i] = c.findACLs(f, e.tenant, e.ACLIndex(), inFile)
+			found[i] = sortedACLs(c.matchingACLs(f, e.tenant, e.ACLIndex(), inFile))
 			for _, a := range found[i] {
 				if d.HasACL(a.stored) {
 					deleted[a.stored] = true

@@ -25,12 +25,11 @@ func (h *Handlers) describeAcls(c *call, req *message.DescribeAclsRequest) (*mes
 		return resp, nil
 	}
 	resp.ErrorMessage = new(string)
-	const bytesPerACL = 192 // worst case: each ACL has its own resource
-	acls := c.findACLs(filter, admin, c.image.ACLIndex(), h.fileACLs())
-	if err := c.prepareResponse(len(acls) * bytesPerACL); err != nil {
+	matches := c.matchingACLs(filter, admin, c.image.ACLIndex(), h.fileACLs())
+	if err := c.prepareResponse(count(matches) * bytesPerACL); err != nil {
 		return nil, err
 	}
-	for _, a := range acls {
+	for _, a := range sortedACLs(matches) {
 		resp.Resources = appendACL(resp.Resources, a.local)
 	}
 	return resp, nil

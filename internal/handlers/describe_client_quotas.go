@@ -26,12 +26,15 @@ func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuot
 	for _, requested := range req.Components {
 		filter.Components = append(filter.Components, model.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
 	}
-	var entries []quota.Entry
-	if visible == nil {
-		entries, err = h.Quotas.Describe(filter)
-	} else {
-		entries, err = h.Quotas.DescribeUsers(filter, c.listedUsers(true))
+	var users []string // nil for all
+	if visible != nil {
+		users = append([]string{}, c.listedUsers(true)...)
 	}
+	const bytesPerEntity = 512 // in the enforcer's list and in the response
+	if err := c.prepareResponse(h.Quotas.CountMatches(filter, users) * bytesPerEntity); err != nil {
+		return nil, err
+	}
+	entries, err := h.Quotas.DescribeUsers(filter, users)
 	if err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
 	}

@@ -25,8 +25,19 @@ func (h *Handlers) describeDelegationToken(c *call, req *message.DescribeDelegat
 	match := func(t metadata.DelegationToken) bool {
 		return (requested(t.Owner) || requested(t.Requester) || slices.ContainsFunc(t.Renewers, requested)) && c.mayDescribeToken(t)
 	}
+	const bytesPerToken, bytesPerRenewer = 512, 32
+	users := c.listedUsers(c.names != nil)
+	bytes := 0
+	for t := range c.image.DelegationTokensOf(users...) {
+		if match(t) {
+			bytes += bytesPerToken + len(t.Renewers)*bytesPerRenewer
+		}
+	}
+	if err := c.prepareResponse(bytes); err != nil {
+		return nil, err
+	}
 	resp := &message.DescribeDelegationTokenResponse{}
-	for _, t := range h.Tokens.List(c.listedUsers(c.names != nil), match) {
+	for _, t := range h.Tokens.List(users, match) {
 		resp.Tokens = append(resp.Tokens, h.describedToken(t))
 	}
 	return resp, nil

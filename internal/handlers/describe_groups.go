@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/namespace"
@@ -13,6 +14,9 @@ import (
 func (h *Handlers) describeGroups(c *call, req *message.DescribeGroupsRequest) (*message.DescribeGroupsResponse, error) {
 	groups, err := distinctNames(req.Groups)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
 	resp := &message.DescribeGroupsResponse{Groups: make([]message.DescribeGroupsResponseGroup, len(groups))}

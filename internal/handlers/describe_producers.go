@@ -15,6 +15,8 @@ func (h *Handlers) describeProducers(c *call, req *message.DescribeProducersRequ
 		return nil, err
 	}
 	resp := &message.DescribeProducersResponse{Topics: make([]message.DescribeProducersResponseTopic, len(topics))}
+	const bytesPerProducer = 48
+	bytes := 0
 	for i, requested := range topics {
 		out := &resp.Topics[i]
 		out.Name, out.Partitions = requested.Name, []message.DescribeProducersResponsePartition{}
@@ -24,6 +26,11 @@ func (h *Handlers) describeProducers(c *call, req *message.DescribeProducersRequ
 			out.Partitions = append(out.Partitions, message.DescribeProducersResponsePartition{
 				PartitionIndex: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err), ActiveProducers: producers,
 			})
+			// Only a log knows its producers, so the reservation is one partition behind.
+			bytes += len(producers) * bytesPerProducer
+			if err := c.reserve(bytes, smallResponse); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return resp, nil

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -16,13 +17,18 @@ func (h *Handlers) describeShareGroupOffsets(c *call, req *message.DescribeShare
 		return nil, err
 	}
 	items := 0
+	var names []string
 	for _, g := range groups {
+		names = append(names, g.GroupID)
 		for _, t := range g.Topics {
 			items += 1 + len(t.Partitions)
 		}
 		if err := checkItemCount(items); err != nil {
 			return nil, err
 		}
+	}
+	if err := c.reserveForGroups(names, (*group.Coordinator).OffsetBytes); err != nil {
+		return nil, err
 	}
 	resp := &message.DescribeShareGroupOffsetsResponse{Groups: make([]message.DescribeShareGroupOffsetsResponseGroup, len(groups))}
 	c.forEach(len(groups), func(i int) {

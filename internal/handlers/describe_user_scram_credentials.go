@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"iter"
 	"slices"
 
 	"kaasd/internal/codec/message"
@@ -31,7 +32,12 @@ func (h *Handlers) describeUserScramCredentials(
 		ErrorMessage: new(string), Results: []message.DescribeUserScramCredentialsResponseResult{},
 	}
 	if len(req.Users) == 0 {
-		for _, user := range c.scramUsers(c.listedUsers(visible != nil)) {
+		const bytesPerUser = 160
+		users := c.scramUsers(c.listedUsers(visible != nil))
+		if err := c.prepareResponse(count(users) * bytesPerUser); err != nil {
+			return nil, err
+		}
+		for _, user := range slices.Sorted(users) {
 			if visible == nil || visible(user) {
 				resp.Results = append(resp.Results, describedScrams(user, h.scramsOf(user)))
 			}
@@ -100,15 +106,20 @@ func (h *Handlers) scramsOf(user string) []kafka.ScramCredential {
 	return all
 }
 
-// scramUsers returns the sorted names of the users with SCRAM credentials that match a pattern.
-func (c *call) scramUsers(patterns []string) []string {
-	names := c.image.ScramUsersMatching(patterns...)
+// scramUsers yields the names of the users with SCRAM credentials that match a pattern.
+func (c *call) scramUsers(patterns []string) iter.Seq[string] {
 	file := c.h.Credentials()
-	for name := range file.Names().Matching(patterns...) {
-		if file.Users[name].Scram != nil && !c.image.HasScram(name) {
-			names = append(names, name)
+	return func(yield func(string) bool) {
+		for name := range c.image.ScramUsersMatching(patterns...) {
+			if !yield(name) {
+				return
+			}
+		}
+		for name := range file.Names().Matching(patterns...) {
+			onlyInFile := file.Users[name].Scram != nil && !c.image.HasScram(name)
+			if onlyInFile && !yield(name) {
+				return
+			}
 		}
 	}
-	slices.Sort(names)
-	return names
 }

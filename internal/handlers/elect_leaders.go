@@ -17,6 +17,9 @@ func (h *Handlers) electLeaders(c *call, req *message.ElectLeadersRequest) (*mes
 	requestErr := c.checkElection(req)
 	resp.ErrorCode = c.code(requestErr)
 	if req.TopicPartitions == nil && requestErr == nil { // null means all topics; partitions that need no election are omitted
+		if err := c.prepareResponse(len(c.image.Topics()) * metadataItemBytes); err != nil {
+			return nil, err
+		}
 		for _, t := range c.image.Topics() {
 			resp.ReplicaElectionResults = append(resp.ReplicaElectionResults,
 				message.ElectLeadersResponseTopic{Topic: t.Name, PartitionResult: []message.ElectLeadersResponsePartition{}})

@@ -22,12 +22,17 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		resp.ErrorCode = c.code(err)
 		return resp, nil
 	}
+	const bytesPerResource = 48
+	groups, topics := c.image.ConfiguredGroupsWithin(c.names.Prefix()), c.listedTopics()
+	if err := c.prepareResponse((len(groups) + len(topics)) * bytesPerResource); err != nil {
+		return nil, err
+	}
 	add := func(kind int8, name string) {
 		if len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, kind) {
 			resp.ConfigResources = append(resp.ConfigResources, message.ListConfigResourcesResponseResource{ResourceName: name, ResourceType: kind})
 		}
 	}
-	for _, name := range c.image.ConfiguredGroupsWithin(c.names.Prefix()) {
+	for _, name := range groups {
 		if c.mayList(kafka.GroupResource(name)) {
 			add(configGroup, name)
 		}
@@ -38,7 +43,7 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		}
 		add(configBroker, strconv.Itoa(int(id)))
 	}
-	for _, t := range c.listedTopics() {
+	for _, t := range topics {
 		if c.mayList(kafka.TopicResource(t.Name)) {
 			add(configTopic, t.Name)
 		}

@@ -18,6 +18,10 @@ func (h *Handlers) listPartitionReassignments(c *call, req *message.ListPartitio
 	if err != nil {
 		return resp, nil
 	}
+	const bytesPerMove = 320
+	if err := c.prepareResponse(len(h.Cluster.Reassignments()) * bytesPerMove); err != nil {
+		return nil, err
+	}
 	moves := c.moves()
 	if req.Topics != nil {
 		moves = selectMoves(moves, req.Topics)

@@ -13,6 +13,9 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 	if err := deduplicateOffsetFetch(req); err != nil {
 		return nil, err
 	}
+	if err := c.reserveForGroups(c.wholeGroups(req), (*group.Coordinator).OffsetBytes); err != nil {
+		return nil, err
+	}
 	if c.header.Version >= 8 {
 		resp := &message.OffsetFetchResponse{Groups: make([]message.OffsetFetchResponseGroup, len(req.Groups))}
 		c.forEach(len(req.Groups), func(i int) {
@@ -28,6 +31,20 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 		resp.Topics = failedOffsets(req.Topics, resp.ErrorCode)
 	}
 	return resp, nil
+}
+
+// wholeGroups returns the groups of which req wants all offsets. A consumer names its partitions,
+// and so never waits for the memory of such a listing.
+func (c *call) wholeGroups(req *message.OffsetFetchRequest) (names []string) {
+	if c.header.Version < 8 && req.Topics == nil {
+		return []string{req.GroupID}
+	}
+	for _, g := range req.Groups {
+		if g.Topics == nil {
+			names = append(names, g.GroupID)
+		}
+	}
+	return names
 }
 
 var offsetTopics = topicList[message.OffsetFetchTopic, int32, topicRef]{

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 )
@@ -13,6 +14,9 @@ import (
 func (h *Handlers) shareGroupDescribe(c *call, req *message.ShareGroupDescribeRequest) (*message.ShareGroupDescribeResponse, error) {
 	groups, err := distinctNames(req.GroupIDs)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
 	resp := new(message.ShareGroupDescribeResponse)

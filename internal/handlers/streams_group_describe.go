@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/group/streams"
 	"kaasd/internal/kafka"
@@ -22,6 +23,9 @@ const (
 func (h *Handlers) streamsGroupDescribe(c *call, req *message.StreamsGroupDescribeRequest) (*message.StreamsGroupDescribeResponse, error) {
 	groups, err := distinctNames(req.GroupIDs)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
 	resp := new(message.StreamsGroupDescribeResponse)

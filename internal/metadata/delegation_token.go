@@ -129,13 +129,15 @@ func (m *Image) DelegationToken(digest string) (DelegationToken, bool) { return 
 // DelegationTokens yields each digest and token, in no particular order.
 func (m *Image) DelegationTokens() iter.Seq2[string, DelegationToken] { return m.tokens.all() }
 
-// DelegationTokensOf returns the tokens whose owners match a pattern; see sorted.List.Matching.
-func (m *Image) DelegationTokensOf(owners ...string) (tokens []DelegationToken) {
-	for k := range m.tokensByOwner.Matching(func(k tokenKey) string { return string(k.owner) }, owners...) {
-		t, _ := m.tokens.get(k.digest)
-		tokens = append(tokens, t)
+// DelegationTokensOf yields the tokens whose owners match a pattern; see sorted.List.Matching.
+func (m *Image) DelegationTokensOf(owners ...string) iter.Seq[DelegationToken] {
+	return func(yield func(DelegationToken) bool) {
+		for k := range m.tokensByOwner.Matching(func(k tokenKey) string { return string(k.owner) }, owners...) {
+			if t, _ := m.tokens.get(k.digest); !yield(t) {
+				return
+			}
+		}
 	}
-	return tokens
 }
 
 // DelegationTokenCount returns the number of stored tokens.

@@ -138,11 +138,11 @@ func (m *Image) HasScram(user string) bool {
 }
 
 // ScramUsers returns the sorted names of the users that have credentials.
-func (m *Image) ScramUsers() []string { return m.ScramUsersMatching("*") }
+func (m *Image) ScramUsers() []string { return slices.Collect(m.ScramUsersMatching("*")) }
 
-// ScramUsersMatching returns the ScramUsers of each pattern; see sorted.List.Matching.
-func (m *Image) ScramUsersMatching(patterns ...string) []string {
-	return slices.Collect(m.scramUsers.Matching(patterns...))
+// ScramUsersMatching yields the ScramUsers of each pattern; see sorted.List.Matching.
+func (m *Image) ScramUsersMatching(patterns ...string) iter.Seq[string] {
+	return m.scramUsers.Matching(patterns...)
 }
 
 // RemovedScrams returns the user of each credential that m has and next lacks.

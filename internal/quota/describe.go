@@ -1,6 +1,9 @@
 package quota
 
 import (
+	"iter"
+	"slices"
+
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
 )
@@ -14,29 +17,18 @@ type Entry struct {
 // Describe returns the matching entities and their effective quotas, sorted by name. A
 // malformed filter fails with InvalidRequest, and an unknown entity type with
 // UnsupportedVersion.
-func (e *Enforcer) Describe(f model.Filter) ([]Entry, error) { return e.describe(f, e.entities) }
+func (e *Enforcer) Describe(f model.Filter) ([]Entry, error) { return e.DescribeUsers(f, nil) }
 
-// DescribeUsers is Describe, but searches only the defaults and the entities whose user matches
-// a pattern; see sorted.List.Matching.
+// DescribeUsers is Describe, but unless users is nil, it searches only the defaults and the entities
+// whose user matches a pattern; see sorted.List.Matching.
 func (e *Enforcer) DescribeUsers(f model.Filter, users []string) ([]Entry, error) {
-	return e.describe(f, func() []kafka.Entity {
-		def := kafka.EntityName{Present: true, Default: true}
-		entities := []kafka.Entity{{User: def}, {ClientID: def}, {User: def, ClientID: def}}
-		for a := range e.accounts.byUser().Matching(func(a *account) string { return a.owner.User.Name }, users...) {
-			entities = append(entities, a.owner)
-		}
-		return entities
-	})
-}
-
-func (e *Enforcer) describe(f model.Filter, candidates func() []kafka.Entity) ([]Entry, error) {
 	if err := e.model.CheckFilter(f); err != nil {
 		return nil, err
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	var entries []Entry
-	for _, entity := range e.model.SelectEntities(f, candidates) {
+	for _, entity := range slices.SortedFunc(e.model.SelectEntities(f, e.entities(users)), model.CompareEntities) {
 		if limits := e.effective(entity); len(limits) > 0 {
 			entries = append(entries, Entry{Components: model.ComponentsOf(entity), Values: limits.Values()})
 		}
@@ -44,16 +36,50 @@ func (e *Enforcer) describe(f model.Filter, candidates func() []kafka.Entity) ([
 	return entries, nil
 }
 
-// entities returns every entity with a base quota or an override.
-func (e *Enforcer) entities() []kafka.Entity {
-	all := make([]kafka.Entity, 0, e.base.count+e.overridden)
-	for entity := range e.base.entities {
-		all = append(all, entity)
+// CountMatches returns how many entries DescribeUsers returns at most, without building them.
+func (e *Enforcer) CountMatches(f model.Filter, users []string) (n int) {
+	if e.model.CheckFilter(f) != nil {
+		return 0
 	}
-	for _, a := range e.accounts.all {
-		if len(a.override) > 0 && e.base.get(a.owner) == nil {
-			all = append(all, a.owner)
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	for range e.model.SelectEntities(f, e.entities(users)) {
+		n++
+	}
+	return n
+}
+
+// entities yields the entities that DescribeUsers searches.
+func (e *Enforcer) entities(users []string) iter.Seq[kafka.Entity] {
+	if users == nil {
+		return e.allEntities
+	}
+	return func(yield func(kafka.Entity) bool) {
+		def := kafka.EntityName{Present: true, Default: true}
+		for _, entity := range []kafka.Entity{{User: def}, {ClientID: def}, {User: def, ClientID: def}} {
+			if !yield(entity) {
+				return
+			}
+		}
+		for a := range e.accounts.byUser().Matching(func(a *account) string { return a.owner.User.Name }, users...) {
+			if !yield(a.owner) {
+				return
+			}
 		}
 	}
-	return all
+}
+
+// allEntities yields every entity with a base quota or an override.
+func (e *Enforcer) allEntities(yield func(kafka.Entity) bool) {
+	for entity := range e.base.entities {
+		if !yield(entity) {
+			return
+		}
+	}
+	for _, a := range e.accounts.all {
+		onlyOverridden := len(a.override) > 0 && e.base.get(a.owner) == nil
+		if onlyOverridden && !yield(a.owner) {
+			return
+		}
+	}
 }

@@ -80,7 +80,7 @@ func (m *Tokens) Lookup(id string) (auth.Token, bool) {
 // It looks only at the tokens of owners, which are names or prefixes followed by "*".
 func (m *Tokens) List(owners []string, match func(metadata.DelegationToken) bool) []metadata.DelegationToken {
 	var all []metadata.DelegationToken
-	for _, t := range m.store.Image().DelegationTokensOf(owners...) {
+	for t := range m.store.Image().DelegationTokensOf(owners...) {
 		if match(t) && t.Digest == m.digestOf(t.ID) {
 			all = append(all, t)
 		}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"iter"
 	"slices"
 
 	"kaasd/internal/kafka"
@@ -68,21 +69,21 @@ func (c FilterComponent) check() error {
 	return nil
 }
 
-// SelectEntities returns the entities that a valid filter selects, sorted. It calls all
+// SelectEntities yields the entities that a valid filter selects. It visits all
 // unless the filter names a single entity.
-func (m *Model) SelectEntities(f Filter, all func() []kafka.Entity) []kafka.Entity {
+func (m *Model) SelectEntities(f Filter, all iter.Seq[kafka.Entity]) iter.Seq[kafka.Entity] {
 	strict := m.strict && f.Strict
 	if one, ok := f.singleEntity(); ok && strict {
-		return []kafka.Entity{one}
+		return slices.Values([]kafka.Entity{one})
 	}
-	var chosen []kafka.Entity
-	for _, entity := range all() {
-		if f.matches(entity) && (!strict || len(ComponentsOf(entity)) == len(f.Components)) {
-			chosen = append(chosen, entity)
+	return func(yield func(kafka.Entity) bool) {
+		for entity := range all {
+			selected := f.matches(entity) && (!strict || len(ComponentsOf(entity)) == len(f.Components))
+			if selected && !yield(entity) {
+				return
+			}
 		}
 	}
-	slices.SortFunc(chosen, CompareEntities)
-	return chosen
 }
 
 // singleEntity returns the only entity that a strict filter can select. It reports false
