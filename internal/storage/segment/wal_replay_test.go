@@ -284,30 +284,28 @@ func TestTailBeyondTheWALIsKept(t *testing.T) {
 	}
 }
 
-// The old tail has a hole, and then a batch that would continue the new one.
-func TestTruncatedTailDoesNotComeBack(t *testing.T) {
-	for seed := range uint64(40) {
-		c := vfs.NewCrash("/data")
-		s := openStore(t, alwaysOptions(c))
-		l := openSynced(t, s, 1, alwaysConfig())[0]
-		for range 2 {
-			commitAll(t, []*Log{l}, strings.Repeat("old", 300))
-		}
-		s.syncAll()
-		killIdle(s)
-		c = c.AfterKill()
-		edit(t, c, firstSegment, func(b []byte) []byte { b[200] ^= 1; return b })
-		c = c.AfterKill()
-		s = openStore(t, alwaysOptions(c))
-		want := []string{"first", strings.Repeat("new", 300), strings.Repeat("end", 300)}
-		for _, value := range want[1:] {
-			commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, value)
-		}
-		killIdle(s)
-		s = openStore(t, alwaysOptions(c.AfterPowerCut(seed)))
-		if got := values(t, openLog(t, s, alwaysConfig()), 0); !slices.Equal(got, want) {
-			t.Fatalf("seed %d: got %.6q, want %.6q", seed, got, want)
-		}
+// The next commit syncs only the WAL. Behind a hole, the old tail may have batches that would continue it.
+func TestTruncationIsDurableBeforeTheFirstCommit(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	config := defaultConfig()
+	config.SegmentBytes = 1500
+	l := openSynced(t, s, 1, config)[0]
+	size := l.Size()
+	must(t, s.checkpoint())
+	appendToAll(t, []*Log{l, l}, strings.Repeat("old", 300)) // the second one rolls
+	killIdle(s)
+	edit(t, c, firstSegment, func(b []byte) []byte { clear(b[size:][:30]); return b })
+	c = c.AfterKill()
+	failCalls(c, "create orders-0/", vfs.ErrDescriptors) // the log then loads on its first use
+	s = openStore(t, alwaysOptions(c))
+	c.Fail(nil)
+	must(t, openLog(t, s, alwaysConfig()).ready())
+	c = c.AfterPowerCut(0)
+	got, err := c.Stat(firstSegment)
+	must(t, err)
+	if segments := filesWithSuffix(t, c, logSuffix); got != size || len(segments) != 1 {
+		t.Errorf("got %q, the first with %d bytes, want one segment with %d", segments, got, size)
 	}
 }
 
@@ -404,5 +402,76 @@ func TestReadersRefuseRecordsThatOnlyTheWALHas(t *testing.T) {
 	stop(t, openStore(t, alwaysOptions(c)))
 	if records, err := verify(c); records != 8 || err != nil {
 		t.Errorf("after a start: got %d records and %v, want 8", records, err)
+	}
+}
+
+// The copies of the deleted log continue in a second file, which the release does not reach.
+func TestReleaseMakesADeletionDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		s := openStore(t, alwaysOptions(c))
+		logs := openSynced(t, s, 2, alwaysConfig())
+		commitAll(t, logs[:1], "second")
+		s.groups.wal.Seal()
+		commitAll(t, logs, "third")
+		must(t, s.Delete(orders, ordersID))
+		logs[1].fail(errStopped)
+		s.releaseWAL()
+		killIdle(s)
+		if s = openStore(t, alwaysOptions(c.AfterPowerCut(0))); lossesOf(s).damage {
+			t.Error("the deleted topic is back, and reports lost records")
+		}
+	})
+}
+
+// One log keeps the damaged WAL, while the other uses the offsets of its lost copies again.
+func TestLostCopiesDoNotFollowLaterRecords(t *testing.T) {
+	c := killedWithCopies(t).AfterPowerCut(0)
+	edit(t, c, firstWALFile, func(b []byte) []byte { b[2*4096+50] ^= 1; return b })
+	failCalls(c, "write orders-1/", vfs.ErrFull)
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "later")
+	s.syncAll()
+	killIdle(s)
+	s = openStore(t, alwaysOptions(c.AfterKill()))
+	if diff := cmp.Diff([]string{"first", "second", "later"}, values(t, openLog(t, s, alwaysConfig()), 0)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestPartlyRemovedWALIsNoDamage(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	logs := openTopicOf(t, s, limitedLedger(), "orders", 1, alwaysConfig())
+	for range 2 {
+		commitAll(t, logs, "in its own file")
+		s.groups.wal.Seal()
+	}
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	failCalls(c, "remove wal/0-1.wal", errInjected)
+	killIdle(openStore(t, alwaysOptions(c)))
+	if s = openStore(t, alwaysOptions(c.AfterKill())); s.MayHaveLostWrites() {
+		t.Error("the file that was left counts as damage")
+	}
+}
+
+func TestSnapshotOfAnInternalLogDoesNotDependOnTheWAL(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	l, err := s.Open(groupLog, otherID, alwaysConfig())
+	must(t, err)
+	for _, value := range []string{"old", "snapshot"} {
+		commitAll(t, []*Log{l.(*Log)}, value)
+	}
+	_, err = l.DeleteRecords(t.Context(), 1)
+	must(t, err)
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	must(t, c.Remove(firstWALFile))
+	l, err = openStore(t, alwaysOptions(c)).Open(groupLog, otherID, alwaysConfig())
+	must(t, err)
+	if diff := cmp.Diff([]string{"snapshot"}, values(t, l, 1)); diff != "" {
+		t.Error(diff)
 	}
 }
