@@ -16,6 +16,8 @@ const (
 	maxQueue = 100 * time.Millisecond
 	// minSeparateQueue lets a slow device's modem hold the first window of a connection.
 	minSeparateQueue = 16 * 1500
+	// ticksPerRoundTrip lets packets arrive together. A timer for each would take most of a link's CPU time.
+	ticksPerRoundTrip = 8
 
 	portsAt = 10 + 20 // behind the device's header and that of IPv4
 )
@@ -76,6 +78,6 @@ func (l *Link) carry(from io.Reader, to io.Writer) {
 			continue
 		}
 		a.free = now.Add(wait + time.Duration(float64(n)*nanosPerByte))
-		a.transit <- packet{bytes.Clone(buffer[:n]), a.free.Add(l.RoundTrip / 2)}
+		a.transit <- packet{bytes.Clone(buffer[:n]), a.free.Add(l.RoundTrip / 2).Round(l.RoundTrip / ticksPerRoundTrip)}
 	}
 }

@@ -44,8 +44,8 @@ func TestDelayRateLossAndOutage(t *testing.T) {
 			if len(got) < tt.least || len(got) > tt.most {
 				t.Fatalf("%s: %d of 1,000 packets arrived, want %d to %d", name, len(got), tt.least, tt.most)
 			}
-			if took := got[0].Sub(start); tt.loss == 0 && tt.outage == 0 && took != 41*time.Millisecond {
-				t.Errorf("%s: the first packet took %v, want 41ms", name, took)
+			if took := got[0].Sub(start); tt.loss == 0 && tt.outage == 0 && took != 40*time.Millisecond {
+				t.Errorf("%s: the first packet took %v, want the tick nearest to 41ms", name, took)
 			}
 		})
 	}
