@@ -109,6 +109,33 @@ func TestWaitingRequestsArriveUnlessTheyShareAFullLink(t *testing.T) {
 	}
 }
 
+func TestSteadyProducersDoNotHideSeparateLinks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		size      int
+		mayBeSlow bool
+	}{
+		"fast requests":  {130_000, false},
+		"small requests": {4000, true},
+	} {
+		s := newBroker().newSite("a", 8, 50, 31_000, false)
+		producers := s.fleet("a", 20*time.Millisecond, 4)
+		for range 3 * time.Second / tendInterval {
+			for _, c := range producers {
+				for range 400_000 / tt.size {
+					c.total += uint64(tt.size)
+					if c.Count(tt.size) {
+						c.Receiving(c.tenant, tt.size, tt.mayBeSlow, s.now)
+					}
+				}
+			}
+			s.run(tendInterval)
+		}
+		if got := s.arriving(); got < len(s.waiting) {
+			t.Errorf("%s: %d of %d waiting requests have a buffer, want all", name, got, len(s.waiting))
+		}
+	}
+}
+
 func TestEachTenantHasItsOwnLinks(t *testing.T) {
 	b := newBroker()
 	shared, separate := b.newSite("a", 18, 50, 2_500_000, true), b.newSite("b", 8, 30, 31_000, false)
