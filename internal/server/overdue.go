@@ -11,6 +11,10 @@ import (
 // not read. A fleet whose link is too narrow for its retries leaves such connections faster than they are served, and
 // their buffers would fill the container. So beyond Options.SocketMemory, the oldest suspects are closed once they
 // are overdue. A client that is still there retries.
+//
+// Without this rule, the row overloaded-modems of the table of links takes over 400 MiB of its 256. A plain bound on
+// the waiting connections will not do: at SocketMemory, the row patient-crowd loses a third of its records, and at
+// twice that, overloaded-modems still takes all of its memory.
 const (
 	overdueWait   = 30 * time.Second // the default timeout of Java and sarama; only librdkafka's is longer
 	waitingBuffer = 128 << 10        // the default of net.ipv4.tcp_rmem

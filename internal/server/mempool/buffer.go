@@ -72,24 +72,27 @@ func (b *Buffer) Free() {
 // so announcing a large frame costs little. The first 256 KiB are allocated at
 // once, unless more than half of the pool is in use.
 //
-// Once an eighth of a pool with a reserve is in use, a large frame gets MinBuffer and then up to
-// 1 MiB. With small steps, many slow senders would all stop halfway, and finish one by one in the
-// overflow slot.
+// Where a pool with a reserve allocates nothing at once, a frame gets MinBuffer and then up to 1 MiB. For a large
+// frame, that begins when an eighth of the pool is in use. With small steps, many slow senders would all stop halfway,
+// and finish one by one in the overflow slot. The row patient-restarts of the table of links then hardly moves.
 func (p *Pool) NextBufferSize(have, size int) int {
+	used := p.Stats().Used
+	halfFull := used > p.limit/2
+	largeAndBusy := size > LargeBytes && used > p.little
 	switch {
 	case have >= maxPooled:
 		return capacity(min(size, 2*have))
 	case have >= LargeBytes:
 		return capacity(min(size, 4*have, maxPooled))
-	case p.little > 0 && size > LargeBytes && p.Stats().Used > p.little:
+	case p.little > 0 && (halfFull || largeAndBusy):
 		if have == 0 {
 			return MinBuffer
 		}
 		return capacity(min(size, maxPooled))
-	case p.Stats().Used <= p.limit/2:
-		return capacity(min(size, LargeBytes))
+	case halfFull:
+		return capacity(min(size, 4*have, LargeBytes))
 	}
-	return capacity(min(size, 4*have, LargeBytes))
+	return capacity(min(size, LargeBytes))
 }
 
 // WholeBufferSize returns the size of a buffer for a whole frame, or 0 if reserving it

@@ -15,6 +15,8 @@
 // An owner is light if it then holds at most an eighth of the pool. For a small
 // reservation only its other small ones count, so it still passes large ones.
 // One whose bytes have all arrived may use the middle column too (Pool.Arrived).
+// Without Reservation.Fast, the application in the row crowd-beside-sibling of the
+// table of links (test/e2e/goodput) waits 15 s for its tenant's fleet.
 //
 // A reservation that cannot grow waits. The owner that holds the least memory is
 // served first, and within an owner the oldest reservation. A client with many

@@ -152,6 +152,18 @@ func TestNextBufferSize(t *testing.T) {
 	}
 }
 
+func TestFrameInABusyPoolWithAReserveWaitsOnlyOnce(t *testing.T) {
+	p := NewWithReserve(1024*kib, nil)
+	for range 3 {
+		p.Reserve(&Reservation{}, 256*kib)
+	}
+	for size, want := range map[int]int{20 * kib: 32 * kib, 200 * kib: 256 * kib, 900 * kib: 1024 * kib} {
+		if first, next := p.NextBufferSize(0, size), p.NextBufferSize(MinBuffer, size); first != MinBuffer || next != want {
+			t.Errorf("a frame of %d bytes got %d and then %d, want %d and %d", size, first, next, MinBuffer, want)
+		}
+	}
+}
+
 func TestWholeBufferSize(t *testing.T) {
 	const mib = 1 << 20
 	for _, test := range []struct {

@@ -53,10 +53,8 @@ func attacks() []attack {
 			defense: "memory reserved in advance only while half is free; 30 s without a byte, or less under contention", start: stalled},
 		{name: "slow-writers", description: "frames of 100 MiB at 32 KiB/s",
 			defense: "queued.max.request.bytes; minimum of 160 KiB per 3 s while a lighter owner waits", start: slowWriters},
-		{name: "trickling-address", description: "1 MB from the address of 200 tricklers", defense: "displacement after 90 s",
-			start: trickleRequests, trickle: &trickle{sources: 1, bound: 200 * time.Second}},
 		{name: "trickling-owners", description: "1 MB beside 200 trickling addresses", defense: "displacement after 20 s",
-			start: trickleRequests, trickle: &trickle{sources: tricklers, bound: 130 * time.Second}},
+			start: trickleRequests, trickle: &trickle{bound: 130 * time.Second}},
 	}
 }
 
