@@ -37,8 +37,8 @@ run_part() {
   flakes) go run ./scripts/flakes -runs 300 ./... ;;
   race) SLOW=1 scripts/race.sh ;;
   go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|container|differential|docker|drills|goodput|kubelet|powercut|proxy|teamtools)$' | xargs)" ;;
-  goodput) e2e ./test/e2e/goodput -skip 'Impatient|MixedLoad|TableOfLinks|KnownBacklogs' ;;
-  links) e2e ./test/e2e/goodput -run 'TableOfLinks|KnownBacklogs' ;;
+  goodput) e2e ./test/e2e/goodput -skip 'Impatient|MixedLoad|TableOfLinks' ;;
+  links) e2e ./test/e2e/goodput -run TableOfLinks ;;
   mixed) e2e ./test/e2e/goodput -run MixedLoad ;;
   power-cuts) e2e ./test/e2e/powercut ;;
   docker) e2e ./test/e2e/docker -run TestDocker ;;

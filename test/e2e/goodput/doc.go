@@ -21,6 +21,8 @@
 //
 // Only kafka-go has backfill. Each client then sends 100 records ten times, with zstd. They are mostly zeros.
 //
+// REQUEST_TIMEOUT in the environment, such as 5m, replaces the timeouts of kafka-go and sarama.
+//
 // A program prints these lines:
 //
 //	ready                           its runtime is loaded; the clients begin when its input is closed, or has a line
@@ -41,7 +43,13 @@
 // neighbor meets. A seed chooses each fleet's size and backlog. The broker and its sockets must stay within
 // memory.limit, and a quiet team that writes 500 kB five times a second must not wait for the fleet.
 //
-// A backlog can be too much for any broker. So a fleet that loses records, or stores over 3% twice, also runs on
-// 0.10.0, on 0.11.0 and on Kafka with the same memory. It fails if one of them does clearly better, or if the
+// Three more rows are crowds of 300 to 600 devices, some of which restart, also beside producers of their own tenant.
+// The fixed rows have the same numbers with every seed. They must lose nothing, and finish in a given time.
+//
+// A seed's backlog can be too much for any broker. So a fleet that loses records, or stores over 3% twice, also runs on
+// the newest release and on Kafka with the same memory. It fails if one of them does clearly better, or if the
 // manual's rules do not predict its timeouts. If one of those no longer answers afterwards, all records count as missing there.
+//
+// The table needs two free cores. A quiet team's p99 of several 100 ms in all rows is the sign of a starved run.
+// The sandbox has a cgroup of its own, so nice does not protect it from other processes.
 package goodput

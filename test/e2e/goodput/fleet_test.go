@@ -47,12 +47,14 @@ type fleet struct {
 	beside    *fleet // if set, it shares the user and the limit of that fleet
 	manyUsers bool   // each client has its own user
 	tenant    string // if set, it is the user's name
+	pool      string // if set, its user shares that pool, which has no limit, with those of other fleets
 	round     int    // distinguishes the topics of fleets that are otherwise equal
 
 	// Only for the direction backlog.
 	backlogs []int          // the records that each client sends in each call
 	between  func(next int) // precedes each call but the first
 	patience time.Duration
+	timeout  time.Duration // if set, it replaces the request timeout of kafka-go or sarama
 }
 
 func producers(library, limit string) fleet {
@@ -139,7 +141,9 @@ func (f fleet) command(to target) *exec.Cmd {
 		cmd.Env = append(cmd.Env, "NODE_PATH="+harness.Cache("node", "node_modules"))
 		return cmd
 	}
-	return run(harness.Cache("clients", "go", "fleet"), f.library)
+	cmd := run(harness.Cache("clients", "go", "fleet"), f.library)
+	cmd.Env = append(cmd.Env, fmt.Sprint("REQUEST_TIMEOUT=", f.timeout))
+	return cmd
 }
 
 // outcome is what a fleet has stored or read.
@@ -242,6 +246,13 @@ func (f fleet) run(to target, loading *sync.WaitGroup, delay time.Duration) (*ou
 		return nil, fmt.Errorf("%s exited early:\n%s", f.name(), p.Tail())
 	}
 	return o, nil
+}
+
+// runAlone is run for a fleet that waits for no other.
+func (f fleet) runAlone(to target) (*outcome, error) {
+	var loading sync.WaitGroup
+	loading.Add(1)
+	return f.run(to, &loading, 0)
 }
 
 // feed lets the clients begin.

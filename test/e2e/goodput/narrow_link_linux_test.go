@@ -47,7 +47,7 @@ func TestNearbyTeamBesideANarrowLink(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			fleets := unlimitedFleet("franz-go")
 			to := b.start(t, across(narrowLink(t, 50)), fleets, b.settings...)
-			stop := writeSteadily(t, to)
+			stop := writeSteadily(t, to, "")
 			o := measure(t, to, fleets)[0]
 			latencies := stop(o.start, o.start.Add(o.took))
 			p99[b.name] = latencies[len(latencies)*99/100]

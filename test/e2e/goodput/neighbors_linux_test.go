@@ -3,23 +3,32 @@
 package goodput
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/container"
+	"kaasd/test/harness/link"
 )
 
 // writeSteadily warms the broker up, and then writes 500 kB five times a second. stop returns the sorted
-// latencies of the writes that were due between two times.
-func writeSteadily(t *testing.T, to target) (stop func(from, until time.Time) []time.Duration) {
+// latencies of the writes that were due between two times. If user is set, the team logs in with that name.
+func writeSteadily(t *testing.T, to target, user string) (stop func(from, until time.Time) []time.Duration) {
 	harness.CreateTopic(t, []string{to.plain}, "nearby", 1, nil)
-	client := newClient(t, to, kgo.DefaultProduceTopic("nearby"), kgo.ClientID(container.Quiet))
+	identity := kgo.ClientID(container.Quiet)
+	if user != "" {
+		identity = kgo.SASL(plain.Auth{User: user, Pass: user}.AsMechanism())
+		to.plain = to.login
+	}
+	client := newClient(t, to, kgo.DefaultProduceTopic("nearby"), identity)
 	value := numberedValue(0, 500_000)
 	write := func() {
 		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil && !errors.Is(err, kgo.ErrClientClosed) {
@@ -75,5 +84,40 @@ func runFastFleet(t *testing.T, to target) (stop func()) {
 			t.Errorf("the fast fleet: %v", r.Err)
 		}
 		load.Stop()
+	}
+}
+
+// runSteadyProducers starts four producers with the user of f, which are 20 ms away and write 13 MB/s together.
+func runSteadyProducers(t *testing.T, to target, f fleet) (stop func()) {
+	const producers, interval, recordsEach = 4, 40 * time.Millisecond, 13
+	far := link.New(t, link.Options{RoundTrip: 20 * time.Millisecond})
+	small := map[string]*string{"segment.bytes": new("67108864"), "retention.bytes": new("67108864"), "file.delete.delay.ms": new("0")}
+	harness.CreateTopic(t, []string{to.plain}, "steady", 1, small)
+	value := numberedValue(0, recordBytes)
+	var acknowledged atomic.Int64
+	count := func(_ *kgo.Record, err error) {
+		if err == nil {
+			acknowledged.Add(recordBytes)
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var writing sync.WaitGroup
+	for range producers {
+		client := dialAcross(t, far, to, f, kgo.DefaultProduceTopic("steady"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		writing.Go(func() {
+			defer client.Close()
+			for tick := time.Tick(interval); ctx.Err() == nil; <-tick {
+				for range recordsEach {
+					client.Produce(ctx, &kgo.Record{Value: value}, count)
+				}
+			}
+		})
+	}
+	start := time.Now()
+	time.Sleep(3 * time.Second) // their buffers grow
+	return func() {
+		cancel()
+		writing.Wait()
+		t.Logf("%s: the steady producers wrote %.1f MB/s", t.Name(), float64(acknowledged.Load())/1e6/time.Since(start).Seconds())
 	}
 }

@@ -67,10 +67,10 @@ func leaveDistantFleet(t *testing.T, to target, far *link.Link, f fleet) {
 }
 
 // dialAcross returns a client that logs in as the user of f.
-func dialAcross(t *testing.T, far *link.Link, to target, f fleet, option kgo.Opt) *kgo.Client {
+func dialAcross(t *testing.T, far *link.Link, to target, f fleet, options ...kgo.Opt) *kgo.Client {
 	dial := func(_ context.Context, _, address string) (net.Conn, error) { return far.Dial(address) }
 	login := plain.Auth{User: f.user(), Pass: f.user()}.AsMechanism()
-	return newClient(t, target{plain: to.login}, option, kgo.Dialer(dial), kgo.SASL(login))
+	return newClient(t, target{plain: to.login}, append(options, kgo.Dialer(dial), kgo.SASL(login))...)
 }
 
 func TestDevicesAfterADistantFleet(t *testing.T) {

@@ -54,6 +54,13 @@ var table = []tableRow{
 	{"150ms", "java", "tenant", 256, secure, quiet},
 }
 
+// crowds are rows of 300 to 600 clients with requests of 100 to 250 kB. A quarter as many devices restart.
+var crowds = []tableRow{
+	{"shared", "sarama", "none", 256, plaintext, quiet},
+	{"250kbit", "kafka-go", "none", 256, plaintext, steady},
+	{"250kbit", "franz-go", "none", 256, plaintext, sibling},
+}
+
 // "make e2e" runs these rows, with shortSeed. They lose nothing, so they need no other broker.
 var shortRows = []string{"shared_sarama", "250kbit_sarama", "150ms_kafka-go"}
 
@@ -71,15 +78,20 @@ type tableRow struct {
 
 const (
 	plaintext, secure = "plaintext", "tls"
-	quiet, fast       = "quiet", "fast" // a fast fleet comes in addition to the quiet team
+
+	// Each row has a quiet team, which is another tenant unless the neighbor is a sibling.
+	quiet   = "quiet"
+	fast    = "fast"    // a fleet of another tenant writes as fast as it can
+	steady  = "steady"  // four producers with a user of their own in the fleet's tenant write 13 MB/s
+	sibling = "sibling" // the quiet team has a user of its own in the fleet's tenant
 )
 
 // The clients of the link host use loopback. The others have Linux's default congestion control.
 var links = map[string]link.Options{
 	"host":    {},
-	"shared":  {RoundTrip: 40 * time.Millisecond, Mbit: 20, Congestion: "cubic"},
-	"1Mbit":   {RoundTrip: 40 * time.Millisecond, Mbit: 1, Separate: true, Congestion: "cubic"},
-	"250kbit": {RoundTrip: 40 * time.Millisecond, Mbit: 0.25, Separate: true, Congestion: "cubic"},
+	"shared":  oneLink(20),
+	"1Mbit":   ownLinks(1),
+	"250kbit": ownLinks(0.25),
 	"150ms":   {RoundTrip: 150 * time.Millisecond, Congestion: "cubic"},
 }
 
@@ -131,6 +143,13 @@ func (r tableRow) draw(random *rand.Rand) trial {
 	return x
 }
 
+func (r tableRow) drawCrowd(random *rand.Rand) trial {
+	x := trial{tableRow: r, path: links[r.link], size: 300 + random.IntN(301), backlog: 10 + random.IntN(16)}
+	x.label = "crowd_" + x.name()
+	x.restarts = x.size / 4
+	return x
+}
+
 // TestTableOfLinks must pass before a rule of sockbuf, mempool or read.go changes. SEED repeats a run, and
 // -run TableOfLinks/shared_kafka-go selects rows.
 func TestTableOfLinks(t *testing.T) {
@@ -146,25 +165,41 @@ func TestTableOfLinks(t *testing.T) {
 		harness.Must(t, err)
 	}
 	t.Logf("SEED=%d", seed)
-	var trials []trial
-	for i, r := range table {
-		if soak.On || slices.Contains(shortRows, r.link+"_"+r.library) {
-			trials = append(trials, r.draw(rand.New(rand.NewPCG(seed, uint64(i)))))
-		}
-	}
-	runTogether(t, trials, func(t *testing.T, x trial, m machine) {
+	runTogether(t, drawTable(seed), func(t *testing.T, x trial, m machine) {
 		got := m.run(t, x, harness.Binary(t))
 		got.checkBroker(t)
-		if got.missing > 0 || got.copies > x.fleet().records()*3/100 {
+		switch {
+		case x.hopeless:
+		case x.longest > 0:
+			if got.missing > 0 || got.took > x.longest {
+				t.Errorf("got %d missing records after %v, want none within %v", got.missing, got.took, x.longest)
+			}
+		case got.missing > 0 || got.copies > got.records*3/100:
 			x.compare(t, m, got)
 		}
 	})
 }
 
+func drawTable(seed uint64) (trials []trial) {
+	random := func(row int) *rand.Rand { return rand.New(rand.NewPCG(seed, uint64(row))) }
+	for i, r := range table {
+		if soak.On || slices.Contains(shortRows, r.link+"_"+r.library) {
+			trials = append(trials, r.draw(random(i)))
+		}
+	}
+	if !soak.On {
+		return trials
+	}
+	for i, r := range crowds {
+		trials = append(trials, r.drawCrowd(random(len(table)+i)))
+	}
+	return append(trials, fixedRows...)
+}
+
 // compare fails if another broker does clearly better, or if the manual does not predict the timeouts.
 func (x trial) compare(t *testing.T, m machine, got result) {
 	var others sync.WaitGroup
-	for _, other := range []string{"0.10.0", "0.11.0", kafka} {
+	for _, other := range []string{harness.NewestRelease, kafka} {
 		test := func(t *testing.T) {
 			binary := kafka
 			if other != kafka {
@@ -193,7 +228,7 @@ func (x trial) timesOut() bool {
 		atOnce := float64(x.memory<<20) / 8 / min(each, 1e6)
 		available = min(available, atOnce*x.path.Mbit*1e6/8)
 	}
-	return available*usablePart < float64(x.size)*each/kind.timeout.Seconds()
+	return available*usablePart < float64(x.size+x.restarts)*each/cmp.Or(x.timeout, kind.timeout).Seconds()
 }
 
 // usablePart is what TCP and the logins leave of a rate.
@@ -202,13 +237,16 @@ const usablePart = 0.8
 // clearlyBetterThan asks for half as many missing records, or for half as many copies without more of those.
 // The difference must also exceed 1% of the records, or 3% for copies.
 func (r result) clearlyBetterThan(other result) bool {
-	losesLess := r.missing <= other.missing/2 && other.missing-r.missing > r.records()/100
-	copiesLess := r.copies <= other.copies/2 && other.copies-r.copies > r.records()*3/100
+	losesLess := r.missing <= other.missing/2 && other.missing-r.missing > r.records/100
+	copiesLess := r.copies <= other.copies/2 && other.copies-r.copies > r.records*3/100
 	return losesLess || (copiesLess && r.missing <= other.missing)
 }
 
 // machine lets trials overlap while they mostly wait. A starved machine would look like a slow link.
-type machine struct{ load *semaphore.Weighted }
+type machine struct {
+	load   *semaphore.Weighted
+	starts <-chan time.Time // a fleet takes most of its CPU time while it connects
+}
 
 const wholeMachine = 9
 
@@ -216,7 +254,7 @@ func (x trial) load() int64 {
 	switch {
 	case x.neighbor == fast:
 		return wholeMachine
-	case x.rate() > 10e6:
+	case x.rate() > 10e6, x.neighbor == steady:
 		return 3
 	case x.rate() > 3e6:
 		return 2
@@ -227,14 +265,15 @@ func (x trial) load() int64 {
 func (m machine) run(t *testing.T, x trial, binary string) result {
 	harness.Must(t, m.load.Acquire(t.Context(), x.load()))
 	defer m.load.Release(x.load())
+	<-m.starts
 	return x.run(t, binary)
 }
 
 // runTogether runs a subtest for each trial: first those beside a fast fleet, and then the longest.
 func runTogether(t *testing.T, trials []trial, test func(*testing.T, trial, machine)) {
-	m := machine{semaphore.NewWeighted(wholeMachine)}
+	m := machine{semaphore.NewWeighted(wholeMachine), time.Tick(3 * time.Second)}
 	slices.SortStableFunc(trials, func(a, b trial) int {
-		return cmp.Or(cmp.Compare(a.neighbor, b.neighbor), cmp.Compare(b.needed(), a.needed()))
+		return cmp.Or(cmp.Compare(b.load()/wholeMachine, a.load()/wholeMachine), cmp.Compare(b.needed(), a.needed()))
 	})
 	var running sync.WaitGroup
 	for _, x := range trials {

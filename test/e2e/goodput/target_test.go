@@ -27,6 +27,7 @@ type target struct {
 	plain   string // host:port without a login or a limit
 	login   string // host:port for the fleets
 	caFile  string // empty without TLS
+	http    string // host:port of a single node's metrics; otherwise empty
 	from    site
 	process *harness.Process // nil for a cluster
 }
@@ -72,7 +73,11 @@ func loginFlags(t *testing.T, fleets []fleet) []string {
 // limitFlags returns the flags that define the fleets' users and limits, their neighbors, and the broker's memory.
 func limitFlags(t *testing.T, fleets []fleet) []string {
 	var quotas, pools []string
+	members := map[string][]fleet{}
 	for _, f := range fleets {
+		if f.pool != "" {
+			members[f.pool] = append(members[f.pool], f)
+		}
 		key := "fetch"
 		if f.produces() {
 			key = "produce"
@@ -83,6 +88,9 @@ func limitFlags(t *testing.T, fleets []fleet) []string {
 		case "tenant":
 			pools = append(pools, fmt.Sprintf("{name: %s, users: [%[1]s], %s: %d}", f.name(), key, rate))
 		}
+	}
+	for pool, fleets := range members {
+		pools = append(pools, fmt.Sprintf("{name: %s, users: [%s]}", pool, strings.Join(usersOf(fleets), ",")))
 	}
 	for _, id := range []string{container.Quiet, container.Busy} {
 		pools = append(pools, fmt.Sprintf("{name: %s, client_ids: [%[1]s]}", id))
@@ -114,7 +122,7 @@ func runSingleNode(t *testing.T, from site, fleets []fleet, settings ...string) 
 
 func runBinary(t *testing.T, binary string, from site, fleets []fleet, settings ...string) target {
 	b := harness.NewBroker(binary, t.TempDir(), append(limitFlags(t, fleets), settings...)...)
-	to := target{plain: b.Address, login: from.freeAddress(), from: from}
+	to := target{plain: b.Address, login: from.freeAddress(), http: b.HTTP, from: from}
 	addListener(b, "SASL_PLAINTEXT", to.login)
 	b.Run(t)
 	to.process = b.Process

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -32,9 +31,15 @@ type trial struct {
 	tableRow
 	path          link.Options
 	size, backlog int // the clients, and the records of each
+
+	label    string        // of a fixed row
+	timeout  time.Duration // if set, it replaces the library's
+	restarts int           // further devices, which are killed while they wait, and start again
+	longest  time.Duration // if set, the fleet must lose nothing, and finish in that time
+	hopeless bool          // no broker could store its records, so only the broker is checked
 }
 
-func (x trial) name() string { return strings.Join(x.columns(), "_") }
+func (x trial) name() string { return cmp.Or(x.label, strings.Join(x.columns(), "_")) }
 
 // rate returns the bytes per second that the link and the limit allow the whole fleet.
 func (x trial) rate() float64 {
@@ -58,6 +63,10 @@ func (x trial) needed() time.Duration {
 func (x trial) fleet() fleet {
 	f := fleet{library: x.library, direction: "backlog", limit: x.limit, size: x.size, backlogs: []int{x.backlog}}
 	f.patience = 2*time.Minute + 3*x.needed() // franz-go never gives up
+	f.timeout = x.timeout
+	if x.neighbor == sibling || x.neighbor == steady {
+		f.pool = application.pool
+	}
 	if x.limit != "none" {
 		f.backlogs = append(f.backlogs, (x.backlog+3)/4)
 	}
@@ -68,14 +77,16 @@ func (x trial) fleet() fleet {
 	return f
 }
 
+// application has the user of a neighbor in the fleet's tenant.
+var application = fleet{tenant: "application", pool: "site", limit: "none"}
+
 // result is what one broker has made of a trial.
 type result struct {
-	fleet
-	missing, copies int
-	took            time.Duration
-	quietP99        time.Duration
-	peak, memory    int64 // in bytes, of the broker and its sockets, and its memory.limit
-	unanswered      error // why the broker did not answer afterwards
+	records, missing, copies int
+	took                     time.Duration
+	quietP99                 time.Duration
+	peak, memory             int64 // in bytes, of the broker and its sockets, and its memory.limit
+	unanswered               error // why the broker did not answer afterwards
 }
 
 func (x trial) run(t *testing.T, binary string) result {
@@ -87,10 +98,17 @@ func (x trial) run(t *testing.T, binary string) result {
 	defer stopWatching()
 	peak := make(chan int64, 1)
 	go func() { peak <- watchMemory(watching, to) }()
-	stopQuiet := writeSteadily(t, to)
+	quietUser := ""
+	if x.neighbor == sibling {
+		quietUser = application.user()
+	}
+	stopQuiet := writeSteadily(t, to, quietUser)
 	stopFast := func() {}
-	if x.neighbor == fast {
+	switch x.neighbor {
+	case fast:
 		stopFast = runFastFleet(t, to)
+	case steady:
+		stopFast = runSteadyProducers(t, to, application)
 	}
 
 	admin := kadm.NewClient(newClient(t, to))
@@ -105,24 +123,33 @@ func (x trial) run(t *testing.T, binary string) result {
 			t.Errorf("set the quota: %v", err)
 		}
 	}
-	var loading sync.WaitGroup
-	loading.Add(1)
-	o, err := f.run(to, &loading, 0)
+	awaitRestarted := x.restartDevices(t, to, f)
+	o, err := f.runAlone(to)
 	harness.Must(t, err)
-	latencies := stopQuiet(o.start.Add(-time.Second), o.start.Add(o.took))
+	restarted, theirs := awaitRestarted()
+	r := result{took: time.Since(o.start), memory: x.memory << 20}
+	latencies := stopQuiet(o.start.Add(-time.Second), time.Now())
 	stopFast()
 	stopWatching()
+	r.peak = <-peak
 	// A fleet can overwhelm a broker for good. Its records then count as missing, because no consumer gets them.
 	unanswered := ping(t, to)
-	if unanswered == nil {
-		o.addStored(t, to, f.name())
+	add := func(f fleet, o *outcome) {
+		if unanswered == nil {
+			o.addStored(t, to, f.name())
+		}
+		r.records += f.records()
+		r.missing += o.missing(f.records())
+		r.copies += o.copies
 	}
-
-	r := result{fleet: f, missing: o.missing(f.records()), copies: o.copies, took: o.took, peak: <-peak, memory: x.memory << 20}
+	add(f, o)
+	if theirs != nil {
+		add(restarted, theirs)
+	}
 	r.unanswered = unanswered
 	r.quietP99 = latencies[len(latencies)*99/100]
 	t.Logf("%s: %d x %d records need %.0f s: %.0f s, %d missing, %d copies of %d; quiet p99 %v; peak %d MiB; %d errors %.100q",
-		t.Name(), x.size, x.backlog, x.needed().Seconds(), r.took.Seconds(), r.missing, r.copies, f.records(),
+		t.Name(), x.size, x.backlog, x.needed().Seconds(), r.took.Seconds(), r.missing, r.copies, r.records,
 		r.quietP99.Round(time.Millisecond), r.peak>>20, len(o.errors), o.errors[:min(len(o.errors), 1)])
 	if unanswered != nil {
 		t.Logf("%s no longer answers: %v", t.Name(), unanswered)
@@ -158,15 +185,16 @@ func (x trial) start(t *testing.T, binary string, f fleet) (to target, stop func
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_SSL",
 			"ssl.keystore.type=PEM", "ssl.keystore.location="+writeFile(t, "broker.pem", string(pair.Key)+string(pair.Cert)))
 	}
+	fleets := []fleet{f, application}
 	if binary == kafka {
 		// These let Kafka fit into the same memory, as in the tests of a container. Its defaults need several times as much.
 		jvm := []string{fmt.Sprintf("-Xmx%dm", x.memory*3/8), "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}
 		properties = append(properties, "log.cleaner.dedupe.buffer.size=2097152", "socket.request.max.bytes=8388608",
 			fmt.Sprint("queued.max.request.bytes=", x.memory<<20/16))
-		to = runKafkaWith(t, jvm, from, []fleet{f}, properties...)
+		to = runKafkaWith(t, jvm, from, fleets, properties...)
 		stop = func() {} // its subtest ends next
 	} else {
-		to = runBinary(t, binary, from, []fleet{f}, flags...)
+		to = runBinary(t, binary, from, fleets, flags...)
 		stop = func() { harness.Must(t, to.process.Stop()) }
 	}
 	to.caFile = caFile

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net"
 
 	"github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/sasl/plain"
@@ -9,10 +10,15 @@ import (
 
 func newKafkaGoSender(o options) sender {
 	transport := &kafka.Transport{TLS: o.tls, SASL: plain.Mechanism{Username: o.user, Password: o.user}}
+	if o.timeout > 0 {
+		transport.DialTimeout = o.timeout
+		transport.Dial = new(net.Dialer).DialContext // the default one has a timeout of its own
+	}
 	if o.dialer != nil {
 		transport.Dial = o.dialer.DialContext
 	}
 	writer := &kafka.Writer{Addr: kafka.TCP(o.server), Topic: o.topic, RequiredAcks: kafka.RequireAll, Transport: transport}
+	writer.WriteTimeout = o.timeout
 	if o.zstd {
 		writer.Compression = kafka.Zstd
 	}

@@ -34,10 +34,11 @@ const (
 // options apply to every client of the fleet.
 type options struct {
 	server, topic string
-	user          string      // also the password and the group
-	tls           *tls.Config // nil for plaintext
-	dialer        *net.Dialer // nil for the library's own
-	zstd          bool        // only for kafka-go
+	user          string        // also the password and the group
+	tls           *tls.Config   // nil for plaintext
+	dialer        *net.Dialer   // nil for the library's own
+	zstd          bool          // only for kafka-go
+	timeout       time.Duration // of a request, for kafka-go and sarama; 0 for the library's own
 }
 
 func (o options) of(client int) options {
@@ -66,6 +67,9 @@ func main() {
 	if caFile := os.Args[7]; caFile != "" {
 		o.tls = &tls.Config{RootCAs: x509.NewCertPool()}
 		o.tls.RootCAs.AppendCertsFromPEM(must(os.ReadFile(caFile)))
+	}
+	if timeout := os.Getenv("REQUEST_TIMEOUT"); timeout != "" {
+		o.timeout = must(time.ParseDuration(timeout))
 	}
 	fmt.Println("ready")
 	size := must(strconv.Atoi(os.Args[6]))
@@ -104,9 +108,11 @@ func sendBacklogs(newSender func(options) sender, o options, size int) {
 	next := 0
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		count := must(strconv.Atoi(lines.Text()))
-		for _, connect := range senders {
+		// Making the records takes seconds on a busy machine, and would time out the clients that have begun to connect.
+		values := newValues(next, size*count, recordBytes)
+		for client, connect := range senders {
 			first := next
-			clients.Go(func() { sendRecords(connect(), first, count, recordBytes) })
+			clients.Go(func() { sendRecords(connect(), first, values[client*count:][:count]) })
 			next += count
 		}
 	}
@@ -116,17 +122,22 @@ func sendBacklogs(newSender func(options) sender, o options, size int) {
 
 func produce(send sender, client, calls, recordsPerCall, randomBytes int) {
 	for call := range calls {
-		sendRecords(send, (client*calls+call)*recordsPerCall, recordsPerCall, randomBytes)
+		first := (client*calls + call) * recordsPerCall
+		sendRecords(send, first, newValues(first, recordsPerCall, randomBytes))
 	}
 }
 
-func sendRecords(send sender, first, count, randomBytes int) {
+func newValues(first, count, randomBytes int) [][]byte {
 	values := make([][]byte, count)
 	for i := range values {
 		values[i] = make([]byte, recordBytes)
 		rand.Read(values[i][:randomBytes])
 		copy(values[i], fmt.Sprintf("%0*d", numberBytes, first+i))
 	}
+	return values
+}
+
+func sendRecords(send sender, first int, values [][]byte) {
 	start := time.Now()
 	err := send(values)
 	if err == nil {

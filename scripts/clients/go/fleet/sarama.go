@@ -15,6 +15,10 @@ func saramaConfig(o options) *sarama.Config {
 	config.Net.TLS.Config = o.tls
 	config.Net.Proxy.Enable = o.dialer != nil
 	config.Net.Proxy.Dialer = o.dialer
+	if o.timeout > 0 {
+		config.Net.ReadTimeout = o.timeout
+		config.Net.WriteTimeout = o.timeout
+	}
 	config.Producer.Return.Successes = true // changes only what the application is told
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	return config
