@@ -97,6 +97,6 @@
 //
 // # Lock order
 //
-// group.mu comes first. shard.mu, timers.mu, guards.mu and topicIndex.mu are leaves. No lock is
-// held while waiting for a member or for the log.
+// group.mu comes first, and then group.view. shard.mu, timers.mu, guards.mu and topicIndex.mu are leaves. No lock is
+// held while waiting for a member or for a commit, and only group.mu during an append.
 package group

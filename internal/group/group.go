@@ -13,7 +13,10 @@ import (
 type group struct {
 	name string
 
-	mu             sync.Mutex
+	// Use lock and unlock. Changing a field takes both mutexes, and reading it takes either. An append releases
+	// view, so that monitoring goes on while a write to the disk hangs.
+	mu, view sync.Mutex
+
 	members        machine
 	unsaved        bool           // the log needs the whole state of members
 	saved          int64          // log offset after the last record of members
@@ -31,6 +34,7 @@ type group struct {
 	idleBytes      int64             // its part of maxIdleBytes; if not 0, holding is empty
 	rejection      *tenant.Rejection // of the current request
 	requester      tenant.Owner      // likewise; zero unless it has called claim
+	heldUntil      time.Time         // nothing expires before; see write
 	removed        bool              // no longer in shard.groups
 	warnedThrottle bool              // a throttle longer than a session was logged
 
@@ -39,17 +43,46 @@ type group struct {
 	heapIndex int
 }
 
+func (g *group) lock() {
+	g.mu.Lock()
+	g.view.Lock()
+}
+
+func (g *group) unlock() {
+	g.view.Unlock()
+	g.mu.Unlock()
+}
+
 // read calls f with the group locked, unless g is nil or was removed.
 func (g *group) read(f func()) {
+	if g != nil {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.observe(f)
+	}
+}
+
+// observe is read that never waits for the disk. f must change nothing, and can see a change whose
+// record has not been appended yet, which a later wait for the log may not cover.
+func (g *group) observe(f func()) {
 	defer fatal.OnPanic()
 	if g == nil {
 		return
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.view.Lock()
+	defer g.view.Unlock()
 	if !g.removed {
 		f()
 	}
+}
+
+// nextDeadline returns when the locked group's timer is due, or zero for never.
+func (g *group) nextDeadline() time.Time {
+	next := g.members.NextDeadline()
+	if !next.IsZero() && next.Before(g.heldUntil) {
+		return g.heldUntil
+	}
+	return next
 }
 
 // established reports whether the group's membership has anything to persist.

@@ -28,9 +28,11 @@ func (c *Coordinator) load(ctx context.Context) error {
 		return err
 	}
 	for _, g := range s.all() {
+		g.lock()
 		g.storedInUse = g.members.InUse()
 		s.setIdleBytes(g, g.idleSize()) // stored state always loads
 		s.reconcile(now, g)
+		g.unlock()
 	}
 	c.shard.Store(s)
 	return nil

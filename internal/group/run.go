@@ -65,7 +65,11 @@ func (s *shard) fireTimers(now time.Time) time.Duration {
 			return next
 		}
 		for _, g := range due {
-			s.apply(now, g, func() { g.members.Expire(now) })
+			s.apply(now, g, func() {
+				if !now.Before(g.heldUntil) {
+					g.members.Expire(now)
+				}
+			})
 		}
 	}
 }

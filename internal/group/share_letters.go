@@ -48,7 +48,7 @@ func (s *Shards) ShareGroupsOf(name string) (all []stored.ShareGroupStatus) {
 				continue
 			}
 			g := key.(*group)
-			g.read(func() {
+			g.observe(func() {
 				if m, ok := g.share(); ok {
 					n := m.FailureCounts()
 					all = append(all, stored.ShareGroupStatus{

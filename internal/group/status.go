@@ -38,7 +38,7 @@ func (t TopicLag) unread() int64 { return t.Lag + t.Deleted }
 func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
 	now := time.Now()
 	for _, g := range c.shard.Load().all() {
-		g.read(func() { all = append(all, g.status(now, offsetsOf)) })
+		g.observe(func() { all = append(all, g.status(now, offsetsOf)) })
 	}
 	return all
 }

@@ -62,7 +62,7 @@ func (c *Coordinator) NamedTopics(name, memberID string) (topics []string) {
 // ShareTopics returns the topics for which a share group has delivery state.
 func (c *Coordinator) ShareTopics(name string) (topics []string) {
 	g := c.shard.Load().find(name)
-	g.read(func() {
+	g.observe(func() {
 		if m, ok := g.share(); ok {
 			for id := range m.TopicIDs() {
 				topics = append(topics, m.TopicName(id))

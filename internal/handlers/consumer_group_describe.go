@@ -21,15 +21,16 @@ func (h *Handlers) consumerGroupDescribe(c *call, req *message.ConsumerGroupDesc
 	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
-	resp := new(message.ConsumerGroupDescribeResponse)
-	for _, name := range groups {
+	resp := &message.ConsumerGroupDescribeResponse{Groups: make([]message.ConsumerGroupDescribeGroup, len(groups))}
+	c.forEach(len(groups), func(i int) {
+		name := groups[i]
 		g, err := c.describeConsumerGroup(name)
 		g.GroupID, g.ErrorCode, g.ErrorMessage, g.AuthorizedOperations = name, c.code(err), errorMessage(err), message.NoOperations
 		if err == nil && req.IncludeAuthorizedOperations {
 			g.AuthorizedOperations = c.operations(kafka.GroupResource(name))
 		}
-		resp.Groups = append(resp.Groups, g)
-	}
+		resp.Groups[i] = g
+	})
 	return resp, nil
 }
 
@@ -37,7 +38,8 @@ func (c *call) describeConsumerGroup(name string) (out message.ConsumerGroupDesc
 	if err := cmp.Or(c.admitConsumerGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.For(name).DescribeConsumer(c.groupContext(), c.now, name)
+	var d consumer.Description
+	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeConsumer(c.ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}

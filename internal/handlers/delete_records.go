@@ -92,7 +92,7 @@ func (h *Handlers) deleteBefore(
 		defer cancel()
 	}
 	var before storage.Offsets
-	c.yield(func() {
+	c.awaitCommit(func() {
 		before = log.Offsets()
 		low, err = log.DeleteRecords(ctx, p.Offset)
 	})

@@ -91,6 +91,7 @@ type setup struct {
 	initialDelay time.Duration // group.initial.rebalance.delay.ms
 	tenants      *tenant.Ledger
 	wrapMetadata func(storage.Log) storage.Log
+	wrapGroups   func(storage.Log) storage.Log
 }
 
 func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
@@ -206,6 +207,9 @@ func (r *fixture) openGroups(s setup, meta *metadata.Store, log *zap.Logger) *gr
 	groupLog, err := r.store.Open(group.LogPartition, group.LogID, group.LogConfig(s.flush))
 	if err != nil {
 		r.t.Fatal(err)
+	}
+	if s.wrapGroups != nil {
+		groupLog = s.wrapGroups(groupLog)
 	}
 	groups := group.NewShards(1, o, log)
 	if err := groups.Load(r.t.Context(), 0, groupLog); err != nil {

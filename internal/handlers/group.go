@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"kaasd/internal/group"
@@ -14,9 +15,10 @@ var errStopping = kafka.Errorf(kafka.CoordinatorNotAvailable, "the group coordin
 // awaitGroup waits for the result of a JoinGroup or SyncGroup. It returns
 // unavailable if the server stops or the group log fails first, and an error if
 // the client disconnects. Membership is not affected.
-func awaitGroup[T any](c *call, p *group.Pending[T], unavailable T) (T, error) {
+func awaitGroup[T any](c *call, sender membership, p *group.Pending[T], unavailable T) (T, error) {
 	if c.parkUntil(p.Done()) {
 		defer c.addCommitWait(time.Now())
+		defer c.h.holdSessions(append(slices.Clone(c.members), sender))()
 		if result, err := p.Result(c.ctx); err == nil {
 			return result, nil
 		}

@@ -42,7 +42,7 @@ func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*messa
 			items = append(items, partitionItem{i, j})
 		}
 	}
-	c.forEach(len(items), func(n int) {
+	c.forEachRead(len(items), func(n int) {
 		i, j := items[n].topic, items[n].partition
 		requested, out := &topics[i], &resp.Topics[i]
 		p := &requested.Partitions[j]

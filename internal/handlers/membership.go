@@ -1,10 +1,13 @@
 package handlers
 
 import (
+	"context"
 	"slices"
 	"time"
+	"unsafe"
 
 	"kaasd/internal/group"
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 )
@@ -51,7 +54,8 @@ func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 
 // pauseMembersFor is pauseMembers for any mute, given its expected length.
 func (s *session) pauseMembersFor(m server.Mute, wait time.Duration) server.Mute {
-	pauses := s.pauseSessions(wait)
+	var pauses sessionPauses
+	pauses, s.members = s.h.pauseSessions(s.members, wait)
 	if len(pauses) == 0 {
 		return m
 	}
@@ -61,16 +65,17 @@ func (s *session) pauseMembersFor(m server.Mute, wait time.Duration) server.Mute
 // sessionPauses are the paused session timeouts of a connection's members.
 type sessionPauses []*group.SessionPause
 
-func (s *session) pauseSessions(wait time.Duration) (pauses sessionPauses) {
+// pauseSessions also returns members without those that have left.
+func (h *Handlers) pauseSessions(members []membership, wait time.Duration) (pauses sessionPauses, present []membership) {
 	now := time.Now()
-	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
-		p := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
+	present = slices.DeleteFunc(members, func(of membership) bool {
+		p := h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
 		if p != nil {
 			pauses = append(pauses, p)
 		}
-		return p == nil // the member has left
+		return p == nil
 	})
-	return pauses
+	return pauses, present
 }
 
 func (pauses sessionPauses) resume() {
@@ -91,4 +96,53 @@ func (m *memberMute) Done() {
 	m.Mute.Done()
 	m.pauses.resume()
 	m.pauses = nil
+}
+
+// holdAfter is how long a request runs before it pauses session timeouts, which takes the lock of each group.
+// It is far below the shortest session timeout that groups allow by default, which is 6 s.
+const holdAfter = 500 * time.Millisecond
+
+// holdSessions keeps members in their groups until end is called, because their heartbeats are behind a
+// request that may wait for a stalled disk or store. It takes over the slice.
+func (h *Handlers) holdSessions(members []membership) (end func()) {
+	if len(members) == 0 {
+		return func() {}
+	}
+	ended := make(chan struct{})
+	timer := time.AfterFunc(holdAfter, func() {
+		pauses, _ := h.pauseSessions(members, 0)
+		<-ended
+		pauses.resume()
+	})
+	return func() {
+		timer.Stop()
+		close(ended)
+	}
+}
+
+// holdMembers is holdSessions for the members that use the connection.
+func (s *session) holdMembers() (end func()) { return s.h.holdSessions(slices.Clone(s.members)) }
+
+// holdSender is holdSessions for the member of a request, which may be its first on the connection.
+func (s *session) holdSender(group, member string) (end func()) {
+	return s.h.holdSessions([]membership{{group, member}})
+}
+
+// holdSessionsDuringWait extends holdMembers to the wait of the response.
+func (c *call) holdSessionsDuringWait() {
+	if c.reply.Wait == nil || len(c.members) == 0 {
+		return
+	}
+	h, members, wait := c.h, slices.Clone(c.members), c.reply.Wait
+	c.reply.WaitBytes += len(members) * int(unsafe.Sizeof(membership{}))
+	c.reply.Wait = func(ctx context.Context) error {
+		defer h.holdSessions(members)()
+		return wait(ctx)
+	}
+}
+
+// waitsByChoice reports whether the client or its group decides how long a request takes. Such a
+// wait must not keep a member alive, so its handler holds sessions only during a commit.
+func waitsByChoice(key kafka.APIKey) bool {
+	return key == kafka.KeyFetch || key == kafka.KeyShareFetch || key == kafka.KeyJoinGroup || key == kafka.KeySyncGroup
 }

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 
 // OffsetCommit (key 8, KIP-320, KIP-345): v2-10, flexible from v8, topic IDs from v10.
 // The valid offsets of a request are committed atomically before the response is sent.
+// Meanwhile the connection's next commits are applied, in order, and share the sync. Clients
+// have only one of the other requests that wait for the group log in flight.
 //
 // Differs from Kafka: every storage failure is reported as the retriable
 // COORDINATOR_NOT_AVAILABLE.
@@ -28,13 +31,26 @@ func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*mes
 	if len(r.Topics) == 0 {
 		return resp, nil
 	}
-	start := time.Now()
-	err = h.Groups.For(req.GroupID).Commit(c.ctx, c.now, req.GroupID, r)
-	c.committing += time.Since(start)
+	defer c.addCommitWait(time.Now())
+	commit, err := h.Groups.For(req.GroupID).BeginCommit(c.ctx, c.now, req.GroupID, r)
 	if err != nil {
-		c.failCommit(resp, c.code(err))
-	} else {
-		c.trackMember(req.GroupID, req.MemberID)
+		failCommit(resp, c.code(err))
+		return resp, nil
+	}
+	c.trackMember(req.GroupID, req.MemberID)
+	if commit.Done() {
+		failCommit(resp, c.code(commit.Wait(c.ctx)))
+		return resp, nil
+	}
+	route := c.route
+	c.reply.Alone, c.reply.Ready = false, commit.Done
+	c.revise = func(ctx context.Context) bool {
+		err := commit.Wait(ctx)
+		if err != nil {
+			h.countError(route, kafka.CodeOf(err))
+			failCommit(resp, kafka.CodeOf(err))
+		}
+		return err != nil
 	}
 	return resp, nil
 }
@@ -96,7 +112,7 @@ func (c *call) committed(p *message.OffsetCommitPartition, retention int64) grou
 const maxRetention = 1 << 53
 
 // failCommit sets code on every partition that has no error yet.
-func (c *call) failCommit(resp *message.OffsetCommitResponse, code kafka.Code) {
+func failCommit(resp *message.OffsetCommitResponse, code kafka.Code) {
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
 			if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == kafka.NoError {

@@ -9,20 +9,18 @@ import (
 	"kaasd/internal/fatal"
 )
 
-// maxOverlap bounds the items of one request that wait for the store at once.
+// maxOverlap bounds the items of one request that wait at once.
 const maxOverlap = 32
 
 // partitionItem is the position of a partition in a request and in its response.
 type partitionItem struct{ topic, partition int }
 
-// forEach handles the items 0 to n-1 of a request. In a cluster each may wait hundreds of
-// milliseconds for the store, so the next one starts while it is in yield or awaitCommit.
-// Outside of those only one item runs at a time, and may use c freely.
+// forEach handles the items 0 to n-1 of a request. Each may wait for syncs or for the store,
+// so the next one starts while it is in yield or awaitCommit. Outside of those only one item
+// runs at a time, and may use c freely.
 func (c *call) forEach(n int, item func(i int)) {
-	if !c.h.clustered() {
-		for i := range n {
-			item(i)
-		}
+	if n == 1 && !c.h.clustered() {
+		item(0)
 		return
 	}
 	o := &overlap{c: c, idleSince: time.Now()}
@@ -37,6 +35,18 @@ func (c *call) forEach(n int, item func(i int)) {
 	}
 }
 
+// forEachRead is forEach for items that wait only in a cluster. A single node spends their time
+// on its own CPU, which the request must not multiply.
+func (c *call) forEachRead(n int, item func(i int)) {
+	if c.h.clustered() {
+		c.forEach(n, item)
+		return
+	}
+	for i := range n {
+		item(i)
+	}
+}
+
 // yield runs f, which must not modify c or read c.image, concurrently with the other
 // items of forEach.
 func (c *call) yield(f func()) {
@@ -47,7 +57,7 @@ func (c *call) yield(f func()) {
 	f()
 }
 
-// awaitCommit is yield for an f that counts as waiting time on a single node too.
+// awaitCommit is yield for an f that counts as waiting time also without other items.
 func (c *call) awaitCommit(f func()) {
 	if c.overlap == nil {
 		defer c.addCommitWait(time.Now())

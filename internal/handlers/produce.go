@@ -52,11 +52,14 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.appendArriving(req)
 	}
 	c.throttle = bucket.Larger(c.throttle, c.quotas().Charge(model.Produce, c.size, c.now))
-	c.held = p.redirect(req)
+	held := p.redirect(req)
 	if h.clustered() {
 		p.trackRejected(req)
 	}
 	p.awaitCommits(req)
+	if held != nil {
+		c.reply.Ready, c.revise = nil, held.wait
+	}
 	if req.Acks == 0 {
 		c.exempt = true
 		c.reply.Close = p.failed // with acks=0, the only way to signal an error

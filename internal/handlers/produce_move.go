@@ -2,13 +2,11 @@ package handlers
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"kaasd/internal/cluster"
-	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
@@ -60,8 +58,6 @@ func (p *produceCall) moveDeadline(req *message.ProduceRequest) time.Time {
 // heldResponse is a Produce response whose leader hints are added after the moves of its
 // partitions. It waits in the connection's pipeline, so later requests are served meanwhile.
 type heldResponse struct {
-	*codec.Frame // without the hints until wait returns
-
 	session     *session
 	resp        *message.ProduceResponse
 	misdirected []misdirectedBatch
@@ -104,36 +100,7 @@ func (r *heldResponse) addHints() {
 
 var errMisdirected = kafka.Errorf(kafka.NotLeaderOrFollower, "the producer's previous batch was rejected and must be retried first")
 
-// hold replaces the call's reply, which must be encoded.
-func (r *heldResponse) hold(c *call) {
-	r.Frame = c.reply.Payload.(*codec.Frame)
-	c.reply.Payload = r
-	c.reply.Ready = nil
-	c.reply.WaitBytes += heldBytesPerByte * r.Size()
-	// The call is reused for the next request, so the wait must not refer to it.
-	header, route, translated, commit := c.header, c.route, c.translate(r.resp), c.reply.Wait
-	c.reply.Wait = func(ctx context.Context) error {
-		if commit != nil {
-			if err := commit(ctx); err != nil {
-				return err
-			}
-		}
-		r.wait(ctx)
-		v := header.Version
-		hinted, err := codec.EncodeResponseChunked(header.CorrelationID, v, route.IsFlexible(v), route.FlexibleResponseHeader(v), translated)
-		if err != nil {
-			return fmt.Errorf("encode response: %w", err)
-		}
-		r.Frame.Release()
-		r.Frame = hinted
-		return nil
-	}
-}
-
-// heldBytesPerByte is the approximate memory of a heldResponse's message for each encoded byte.
-const heldBytesPerByte = 3
-
-func (r *heldResponse) wait(ctx context.Context) {
+func (r *heldResponse) wait(ctx context.Context) (changed bool) {
 	s := r.session
 	if ended, stop := s.watchMovesFor(time.Until(r.deadline), r.moving); ended != nil {
 		select {
@@ -144,4 +111,5 @@ func (r *heldResponse) wait(ctx context.Context) {
 	}
 	r.addHints()
 	s.heldLogs.release(func(log cluster.LogID) bool { return s.leaderHint(log.Topic, log.Partition, errMisdirected) != nil })
+	return true
 }

@@ -60,8 +60,6 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 	defer c.addWait(time.Now())
 	endWait := c.BeginWait(turns.ForUploads)
 	defer endWait()
-	pauses := c.pauseSessions(0) // their heartbeats are behind this request
-	defer pauses.resume()
 	ctx, cancel := context.WithDeadline(c.ctx, start.Add(uploadTimeout(req.TimeoutMs)))
 	defer cancel()
 	c.lastWait = tenant.ForUploads

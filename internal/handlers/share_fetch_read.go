@@ -61,6 +61,7 @@ func (f *shareFetchCall) initialize() error {
 		pos.Initial = share.NoOffset
 	}
 	defer f.c.addCommitWait(time.Now())
+	defer f.c.holdMembers()()
 	return f.session.Sync(f.c.ctx)
 }
 

@@ -19,15 +19,16 @@ func (h *Handlers) shareGroupDescribe(c *call, req *message.ShareGroupDescribeRe
 	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
-	resp := new(message.ShareGroupDescribeResponse)
-	for _, name := range groups {
+	resp := &message.ShareGroupDescribeResponse{Groups: make([]message.ShareGroupDescribeGroup, len(groups))}
+	c.forEach(len(groups), func(i int) {
+		name := groups[i]
 		g, err := c.describeShareGroup(name)
 		g.GroupID, g.ErrorCode, g.ErrorMessage, g.AuthorizedOperations = name, c.code(err), errorMessage(err), message.NoOperations
 		if err == nil && req.IncludeAuthorizedOperations {
 			g.AuthorizedOperations = c.operations(kafka.GroupResource(name))
 		}
-		resp.Groups = append(resp.Groups, g)
-	}
+		resp.Groups[i] = g
+	})
 	return resp, nil
 }
 
@@ -35,7 +36,8 @@ func (c *call) describeShareGroup(name string) (out message.ShareGroupDescribeGr
 	if err := cmp.Or(c.admitShareGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.For(name).DescribeShare(c.groupContext(), c.now, name)
+	var d share.Description
+	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeShare(c.ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}

@@ -28,15 +28,16 @@ func (h *Handlers) streamsGroupDescribe(c *call, req *message.StreamsGroupDescri
 	if err := c.reserveForGroups(groups, (*group.Coordinator).MemberBytes); err != nil {
 		return nil, err
 	}
-	resp := new(message.StreamsGroupDescribeResponse)
-	for _, name := range groups {
+	resp := &message.StreamsGroupDescribeResponse{Groups: make([]message.StreamsGroupDescribeGroup, len(groups))}
+	c.forEach(len(groups), func(i int) {
+		name := groups[i]
 		g, err := c.describeStreamsGroup(name, req.IncludeTopologyDescription)
 		g.GroupID, g.ErrorCode, g.ErrorMessage, g.AuthorizedOperations = name, c.code(err), errorMessage(err), message.NoOperations
 		if err == nil && req.IncludeAuthorizedOperations {
 			g.AuthorizedOperations = c.operations(kafka.GroupResource(name))
 		}
-		resp.Groups = append(resp.Groups, g)
-	}
+		resp.Groups[i] = g
+	})
 	return resp, nil
 }
 
@@ -44,7 +45,8 @@ func (c *call) describeStreamsGroup(name string, withGraph bool) (out message.St
 	if err := cmp.Or(c.admitStreamsGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.For(name).DescribeStreams(c.groupContext(), c.now, name)
+	var d streams.Description
+	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeStreams(c.ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}

@@ -76,6 +76,7 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 	if h.Owned, err = ownedTasks(req); err != nil {
 		return result, err
 	}
+	defer c.holdSender(req.GroupID, req.MemberID)()
 	return c.h.Groups.For(req.GroupID).StreamsHeartbeat(c.groupContext(), c.now, req.GroupID, h)
 }
 

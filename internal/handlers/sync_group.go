@@ -20,7 +20,8 @@ func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.S
 	}
 	req.Assignments = nil // points into the frame
 	c.request.DropFrame()
-	result, err := awaitGroup(c, h.Groups.For(req.GroupID).Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
+	sender := membership{req.GroupID, req.MemberID}
+	result, err := awaitGroup(c, sender, h.Groups.For(req.GroupID).Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
 	if err != nil {
 		return nil, err
 	}
