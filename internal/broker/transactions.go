@@ -34,6 +34,7 @@ func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {
 	o := txn.DefaultOptions()
 	o.TransactionSettings = b.metadata.Image().Broker.Transactions
 	o.Sync = b.cfg.Storage.Flush != storage.FlushOS
+	o.FlushAlways = b.cfg.Storage.Flush == storage.FlushAlways && !b.cfg.Cluster.Enabled()
 	o.Participants, o.NewProducerID = participants, b.producerIDs.Next
 	o.Tenants = b.tenants
 	txn.SetBudget(b.tenants, b.cfg.Budgets().Transactions)

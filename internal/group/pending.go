@@ -18,6 +18,7 @@ type pendingOffsets map[int64]*pendingTxn
 type pendingTxn struct {
 	epoch   int16
 	first   int64 // end of the group log when the first offset arrived
+	written int64 // log offset after its last record, or 0 if it was replayed
 	offsets offsets
 }
 

@@ -48,6 +48,7 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 		if next, err = s.append(now, g, record); err == nil {
 			g.offsets.noteLosses(now, r.Topics)
 			g.addPending(record)
+			g.pending[p.ID].written = next
 		}
 		return err
 	})
@@ -58,15 +59,26 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 }
 
 // PrepareTxn rejects the producer's CommitPending calls in progress. It returns
-// a committed log offset above the producer's pending offsets.
+// a committed log offset above the producer's pending offsets, and the end of its last transaction.
 func (c *Coordinator) PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error) {
 	s := c.shard.Load()
 	if s.isStopped() {
 		return 0, s.errStopped
 	}
 	s.guards.revoke(guardKey{name, producerID})
-	// This includes the record of a call that has already checked its guard.
-	if err := s.waitGroup(ctx, s.find(name)); err != nil {
+	// The group's lock also waits for the record of a call that has already checked its guard.
+	g, own := s.find(name), int64(0)
+	g.read(func() {
+		if txn := g.pending[producerID]; txn != nil {
+			own = txn.written
+		}
+	})
+	if own > 0 { // the later records of other members are no part of the transaction
+		err = s.wait(ctx, own)
+	} else {
+		err = s.waitGroup(ctx, g)
+	}
+	if err != nil {
 		return 0, err
 	}
 	return s.log.Offsets().HighWatermark, nil
@@ -85,9 +97,22 @@ func (c *Coordinator) HasPending(ctx context.Context, name string, producerID in
 // before, so a repeated or delayed call is harmless.
 func (c *Coordinator) EndTxn(ctx context.Context, now time.Time, name string, p kafka.Producer, before int64, commit bool) error {
 	s := c.shard.Load()
+	ended, err := s.endTxn(now, name, p, before, commit)
+	if err != nil {
+		return err
+	}
+	return s.waitGroup(ctx, ended)
+}
+
+// AppendTxnEnd is EndTxn without the wait for the log.
+func (c *Coordinator) AppendTxnEnd(now time.Time, name string, p kafka.Producer, before int64, commit bool) error {
+	_, err := c.shard.Load().endTxn(now, name, p, before, commit)
+	return err
+}
+
+func (s *shard) endTxn(now time.Time, name string, p kafka.Producer, before int64, commit bool) (ended *group, err error) {
 	s.guards.revoke(guardKey{name, p.ID})
-	var ended *group
-	err := s.update(now, name, nil, func(g *group) error {
+	err = s.update(now, name, nil, func(g *group) error {
 		ended = g
 		if txn := g.pending[p.ID]; txn == nil || txn.epoch > p.Epoch || txn.first >= before {
 			return nil
@@ -99,10 +124,7 @@ func (c *Coordinator) EndTxn(ctx context.Context, now time.Time, name string, p 
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return s.waitGroup(ctx, ended)
+	return ended, err
 }
 
 // SyncLog makes all records so far durable, in any flush mode.

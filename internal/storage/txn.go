@@ -9,7 +9,7 @@ import (
 // TxnLog is the part of a Log that supports transactions (KIP-98, KIP-890).
 //
 // A transaction opens with its first batch and ends with a marker. The last
-// stable offset passes it once that marker is committed.
+// stable offset passes it once that marker is committed, or see Marker.Decided.
 type TxnLog interface {
 	// TxnGuard returns the guard for appending a transactional batch. Take it
 	// before verifying the transaction with its coordinator. If the transaction
@@ -47,6 +47,10 @@ type Marker struct {
 	// Force ends whichever transaction the producer has open. A stale
 	// ProducerEpoch is then InvalidProducerEpoch instead of a Duplicate.
 	Force bool
+
+	// Decided says that the transaction commits, and that a crash would only have the marker
+	// written again. A single node then shows the records without waiting for the marker.
+	Decided bool
 }
 
 // AbortedTxn is the offset range of an aborted transaction.

@@ -47,7 +47,8 @@ func (e *entry) stateAhead() state {
 // awaitsNext reports whether the ID keeps its decision, and anything registered ahead, for
 // its next transaction. Settling would drop both.
 func (e *entry) awaitsNext(now time.Time) bool {
-	return e.regular && e.state.committedRecently(now) && len(e.undelivered()) == 0
+	busy := e.state.Status == Ongoing || e.state.committedRecently(now)
+	return e.regular && busy && len(e.undelivered()) == 0
 }
 
 // register appends the registration of participants, and sets e.next to the offset that
@@ -56,7 +57,8 @@ func (s *shard) register(now time.Time, e *entry, added []Participant) error {
 	var expected []Participant
 	covered := len(added) > 0 && !slices.ContainsFunc(added, func(p Participant) bool { return !e.ahead.members[p] })
 	if e.state.Status != Ongoing {
-		regular := s.opts.Remote != nil && e.state.committedRecently(now)
+		commitsAreSlow := s.opts.Remote != nil || s.opts.FlushAlways
+		regular := commitsAreSlow && e.state.committedRecently(now)
 		e.inspect(func() { e.regular = regular })
 		if regular && len(e.ahead.list) == 0 {
 			expected = targetsOf(e.decisions)
@@ -64,8 +66,14 @@ func (s *shard) register(now time.Time, e *entry, added []Participant) error {
 		// Settling can be late. A successor would then count the timeout from before this start.
 		covered = covered && regular
 	}
+	u := &update{State: e.state.begun(now), Added: added, Settled: e.settled}
+	if covered && s.opts.FlushAlways {
+		// The record would begin a sync, behind which the producer's write would wait for its own.
+		e.inspect(func() { s.apply(e, u) })
+		return nil
+	}
 	earlier := e.next
-	if err := s.write(now, e, &update{State: e.state.begun(now), Added: added}); err != nil {
+	if err := s.write(now, e, u); err != nil {
 		return err
 	}
 	if covered {
@@ -122,4 +130,26 @@ func (s *shard) neverBegan(e *entry) bool {
 	}
 	open, err := s.opts.Participants.HasOpenTxn(s.ctx, e.state.Producer.ID, e.participants.list)
 	return err == nil && !open
+}
+
+// withdrawUnused withdraws the presumed transactions that have written nothing. A single node
+// does not wait for their timeout, because no producer can write while it starts.
+func (s *shard) withdrawUnused() {
+	s.sweep(s.all(), func(e *entry) bool { return e.state.Presumed }, func(now time.Time, e *entry) error {
+		if !s.neverBegan(e) {
+			return nil
+		}
+		return s.write(now, e, &update{State: e.state.withdrawn()})
+	})
+}
+
+// markersAreCommitted reports whether the ID's earlier decisions are no longer needed, on a single
+// node whose commits are durable. After Prepare it seldom waits: most markers precede the data.
+func (s *shard) markersAreCommitted(e *entry) bool {
+	id := e.state.Producer.ID
+	if len(e.decisions) == 0 || e.decisions[0].Producer.ID != id {
+		return false
+	}
+	_, err := s.opts.Participants.Prepare(s.ctx, id, targetsOf(e.decisions))
+	return err == nil
 }

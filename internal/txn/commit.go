@@ -33,6 +33,10 @@ func (s *shard) decide(now time.Time, e *entry, next state, result prometheus.Co
 		}
 		u.Decisions = []decision{{Sequence: e.settled + int64(len(e.decisions)) + 1, Decision: d}}
 	}
+	hurries := s.opts.FlushAlways && e.regular && d.Commit
+	if hurries && s.markersAreCommitted(e) {
+		u.Settled = e.delivered
+	}
 	if err := s.write(now, e, u); err != nil {
 		return err
 	}
@@ -50,7 +54,7 @@ func (s *shard) decide(now time.Time, e *entry, next state, result prometheus.Co
 		return err
 	}
 	result.Add(float64(len(u.Decisions)))
-	_ = s.deliver(e) // the decision stands, and settleAll retries
+	_ = s.writeMarkers(e, hurries) // the decision stands, and settleAll retries
 	return nil
 }
 
@@ -72,7 +76,8 @@ func (s *shard) prepare(d Decision, participants []Participant) ([]Target, error
 	for i := range targets {
 		targets[i].Before = offsets[i]
 	}
-	if d.Commit && s.opts.Sync {
+	// With FlushAlways, Prepare has made the data durable, and Sync would wait for that of others.
+	if d.Commit && s.opts.Sync && !s.opts.FlushAlways {
 		err = s.opts.Participants.Sync(s.ctx, participants)
 	}
 	return targets, err
@@ -81,9 +86,13 @@ func (s *shard) prepare(d Decision, participants []Participant) ([]Target, error
 // deliver writes the missing markers of an ID's decisions, oldest first. After a
 // failure it goes on with the participants that the failed decision does not name.
 // The others must wait, or a later marker could decide the earlier transaction.
-func (s *shard) deliver(e *entry) (failure error) {
+func (s *shard) deliver(e *entry) error { return s.writeMarkers(e, false) }
+
+// writeMarkers is deliver. With noWait, it does not wait for the markers of a commit.
+func (s *shard) writeMarkers(e *entry, noWait bool) (failure error) {
 	var blocked participantSet
 	for _, d := range e.undelivered() {
+		d.NoWait = noWait && d.Commit
 		if failure != nil {
 			d.Targets = slices.DeleteFunc(slices.Clone(d.Targets), func(t Target) bool { return blocked.members[t.Participant] })
 		}

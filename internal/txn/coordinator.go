@@ -65,6 +65,7 @@ func (c *Coordinator) load(ctx context.Context) error {
 		return fmt.Errorf("read the transaction log: %w", err)
 	}
 	if c.opts.Remote == nil { // in a cluster, an unavailable broker must not delay the whole shard
+		s.withdrawUnused()
 		s.settleAll()
 	}
 	c.opts.idle.add(s)

@@ -17,7 +17,7 @@ type entry struct {
 	state        state
 	participants participantSet // of the open transaction
 	ahead        participantSet // also listed in the log, for the open or the next transaction
-	regular      bool           // in a cluster, the latest transaction began soon after a commit
+	regular      bool           // commits are slow, and the latest transaction began soon after one
 	decisions    []decision     // not settled, oldest first
 	settled      int64          // sequence number of the last dropped decision
 	delivered    int64          // sequence number of the last decision with all its markers

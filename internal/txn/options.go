@@ -37,6 +37,10 @@ type Options struct {
 	// log.flush=os, and in a cluster, where every commit is durable.
 	Sync bool
 
+	// FlushAlways says that every log of a single node syncs before it commits. Each wait then
+	// takes a sync, so a regular producer's transactions need fewer; see the package comment.
+	FlushAlways bool
+
 	// SnapshotSlack is how many bytes the log may hold beyond twice its last
 	// snapshot.
 	SnapshotSlack int64

@@ -34,6 +34,10 @@ type Decision struct {
 	Commit   bool
 	Fence    bool // the markers carry the next epoch
 	Targets  []Target
+
+	// NoWait, which is not stored, marks a commit whose decision is durable and stays until its markers
+	// are. WriteMarkers need not wait for those, if readers see the outcome once it has returned.
+	NoWait bool
 }
 
 // Participants connects a coordinator to partitions and groups. Implementations

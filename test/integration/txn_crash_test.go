@@ -35,8 +35,9 @@ type txnCrash struct {
 	killed bool // only the process died
 }
 
-// collectTxnCrashes commits "A", aborts "x" and commits "B". Each transaction writes to
-// two topics and a group. It returns a kill and power failures for every file system call.
+// collectTxnCrashes commits "A", aborts "x" and commits "B". With log.flush=always, it goes on as a
+// regular producer with "D" and "E". Each transaction writes to two topics and a group.
+// It returns a kill and power failures for every file system call.
 func collectTxnCrashes(t *testing.T, v txnVersions, flush storage.Flush) (crashes []txnCrash) {
 	fs := vfs.NewCrash("/data")
 	b := brokertest.Start(t, onCrashFS(fs, flush, "first boot"))
@@ -58,13 +59,18 @@ func collectTxnCrashes(t *testing.T, v txnVersions, flush storage.Flush) (crashe
 		return nil
 	}
 	fs.Fail(crash)
-	for i, value := range []string{"A", "x", "B"} {
+	values := []string{"A", "x", "B"}
+	if flush == storage.FlushAlways {
+		values = append(values, "D", "E")
+	}
+	for i, value := range values {
 		c.write(value, "t", "u")
 		c.writeOffset("t", int64(i))
 		committed := strings.Trim(value, "x")
 		advance("", committed)
 		c.must(c.end(committed != ""))
 		advance(committed, "")
+		c.wantCommitted(t, "u", progress.acknowledged)
 	}
 	fs.Fail(nil)
 	noErrors(t, crash("the end"))
@@ -109,7 +115,7 @@ func (crash txnCrash) check(t *testing.T, v txnVersions, flush storage.Flush) {
 	if strings.ContainsAny(inT+inU, ".x") || offset.ErrorCode != kafka.NoError {
 		t.Errorf("a transaction hangs or an abort is visible: %q, %q, %s", inT, inU, offset.ErrorCode)
 	}
-	wantOffset := map[string]int64{"": -1, "A": 0, "AB": 2}[want]
+	wantOffset := map[string]int64{"": -1, "A": 0, "AB": 2, "ABD": 3, "ABDE": 4}[want]
 	if atomic := crash.killed || flush != storage.FlushOS; atomic && (inT != want || inU != want || offset.CommittedOffset != wantOffset) {
 		t.Errorf("got %q, %q and offset %d, want %q and offset %d", inT, inU, offset.CommittedOffset, want, wantOffset)
 	}
@@ -157,4 +163,23 @@ func TestTransactionEndsWithinTheDiskReserve(t *testing.T) {
 		c.wantCommitted(t, "t", "A")
 		c.must(c.stableOffset("t").ErrorCode)
 	})
+}
+
+func TestRestartShowsNoTransactionOfAnIdleProducer(t *testing.T) {
+	t.Parallel()
+	fs := vfs.NewCrash("/data")
+	c := startTxnClient(dial(t, brokertest.Start(t, onCrashFS(fs, storage.FlushAlways, "first boot")).Plain), txnV2, "t")
+	for _, value := range []string{"A", "B", "C"} {
+		c.write(value, "t")
+		c.must(c.end(true))
+	}
+	c.rawClient = dial(t, brokertest.Start(t, onCrashFS(fs.AfterPowerCut(0), storage.FlushAlways, "second boot")).Plain)
+	if got := c.state().TransactionState; got != "CompleteCommit" {
+		t.Errorf("got state %s, want CompleteCommit", got)
+	}
+	c.write("D", "t") // its registration waits again
+	c.must(c.end(true))
+	c.write("E", "t")
+	c.must(c.end(true))
+	c.wantCommitted(t, "t", "ABCDE")
 }

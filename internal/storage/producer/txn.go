@@ -1,6 +1,8 @@
 package producer
 
 import (
+	"slices"
+
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -112,6 +114,11 @@ func (p *State) Advance(highWatermark int64) (firstUnstable int64) {
 		firstUnstable = min(firstUnstable, txn.First)
 	}
 	return firstUnstable
+}
+
+// Reveal makes Advance treat the marker that ends at next as committed.
+func (p *State) Reveal(next int64) {
+	p.ending = slices.DeleteFunc(p.ending, func(txn Range) bool { return txn.Next == next })
 }
 
 // Aborts returns a range that contains the markers of all aborted transactions.

@@ -31,14 +31,21 @@ func (l *Log) PrepareTxn(producerID int64) (int64, error) {
 	}
 	defer l.mu.Unlock()
 	l.producers.Revoke(producerID)
-	return l.end.Load(), nil
+	// With the log end offset, the transaction would wait for the batches of other producers.
+	return max(l.hw.Load(), l.producers.End(producerID)), nil
 }
 
 // AppendMarker implements storage.Log.
 func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
 	defer fatal.OnPanic()
 	b := record.NewMarker(m.ProducerID, m.ProducerEpoch, record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}, now.UnixMilli())
-	return l.append(&appendOp{batch: b, now: now, marker: &m, AppendOptions: storage.AppendOptions{UseReserve: true}})
+	a, err := l.append(&appendOp{batch: b, now: now, marker: &m, AppendOptions: storage.AppendOptions{UseReserve: true}})
+	if err == nil && m.Decided && !a.Duplicate && l.lockReady() == nil {
+		defer l.mu.Unlock()
+		l.producers.Reveal(a.NextOffset)
+		l.setHighWatermark(l.hw.Load())
+	}
+	return a, err
 }
 
 // setHighWatermark publishes hw and the last stable offset that follows from it.

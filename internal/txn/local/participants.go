@@ -20,6 +20,7 @@ type Groups interface {
 	PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error)
 	HasPending(ctx context.Context, name string, producerID int64) (bool, error)
 	EndTxn(ctx context.Context, now time.Time, name string, p kafka.Producer, before int64, commit bool) error
+	AppendTxnEnd(now time.Time, name string, p kafka.Producer, before int64, commit bool) error
 	SyncLog(ctx context.Context) error
 	OpenTxns() map[string][]kafka.Producer
 
@@ -99,6 +100,7 @@ func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordina
 		TxnEpoch:         d.Producer.Epoch,
 		CoordinatorEpoch: coordinatorEpoch,
 		Commit:           d.Commit,
+		Decided:          d.NoWait,
 	}
 	if d.Fence {
 		m.ProducerEpoch++
@@ -106,6 +108,10 @@ func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordina
 	now := time.Now()
 	var b batch
 	for _, t := range d.Targets {
+		if t.IsGroup() && d.NoWait {
+			b.check(l.Groups(t.Group).AppendTxnEnd(now, t.Group, d.Producer, t.Before, d.Commit))
+			continue
+		}
 		if t.IsGroup() {
 			b.later(func() error { return l.Groups(t.Group).EndTxn(ctx, now, t.Group, d.Producer, t.Before, d.Commit) })
 			continue
@@ -116,7 +122,7 @@ func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordina
 		}
 		m.Before = t.Before
 		appended, err := log.AppendMarker(m, now)
-		if b.check(err) {
+		if b.check(err) && !d.NoWait {
 			b.awaitCommit(ctx, log, appended.NextOffset)
 		}
 	}

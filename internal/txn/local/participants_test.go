@@ -38,6 +38,7 @@ type node struct {
 	groups      *group.Coordinator
 	coordinator *txn.Coordinator
 	producer    kafka.Producer
+	flushAlways bool
 }
 
 func must[T any](v T, err error) T {
@@ -74,7 +75,8 @@ func (n *node) start() {
 	n.groups = must(group.Open(ctx, must(n.store.Open(group.LogPartition, group.LogID, group.LogConfig(storage.FlushOS))), group.DefaultOptions(), logger))
 	n.Participants = Participants{partition.Open(n.store, n.meta, nil, logger, prometheus.NewRegistry()), func(string) Groups { return n.groups }}
 	o := txn.DefaultOptions()
-	o.Participants, o.NewProducerID, o.Sync = n.Participants, txn.NewProducerIDs(n.meta).Next, false
+	o.Participants, o.NewProducerID, o.Sync = n.Participants, txn.NewProducerIDs(n.meta).Next, n.flushAlways
+	o.FlushAlways = n.flushAlways
 	n.coordinator = must(txn.Open(ctx, must(n.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(storage.FlushOS))), o, logger))
 	n.want(n.Recover(ctx, n.coordinator, false, logger), kafka.NoError)
 }

@@ -1,0 +1,99 @@
+package local
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/group"
+	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/storagetest"
+	"kaasd/internal/tenant"
+	"kaasd/internal/txn"
+)
+
+// transact commits a record to each partition and an offset, one request after the other as Java does.
+// Other clients keep writing to the same logs.
+func (n *node) transact(v2 bool, sequence int32) {
+	ctx := n.t.Context()
+	add := func(p ...txn.Participant) error {
+		return n.coordinator.Add(ctx, time.Now(), "tx", n.producer, p, tenant.Owner{})
+	}
+	t, _ := n.meta.Image().TopicByID(topicID)
+	o := partition.AppendOptions{Topic: &t.Settings, Now: time.Now()}
+	n.want(add(participants[:2]...), kafka.NoError)
+	var commits partition.Commits
+	for index := range int32(2) {
+		log := must(n.Partitions.Get(t, index))
+		records := record.NewBuilder(record.None).Producer(n.producer.ID, n.producer.Epoch, sequence).Transactional().Add(1, nil, nil).Batch()
+		b, _, err := log.Stage(records, o)
+		n.want(err, kafka.NoError)
+		commits.Add(log, must(b.Append(time.Now())), 2)
+	}
+	n.want(commits.Wait(ctx), kafka.NoError)
+	offsets := func() *group.CommitRequest {
+		return &group.CommitRequest{Generation: -1, Topics: []group.Topic{{ID: topicID, Partitions: []group.Partition{{}}}}}
+	}
+	n.want(n.groups.CommitPending(ctx, time.Now(), "g", n.producer, offsets(), func() error { return add(participants[2]) }), kafka.NoError)
+	must(n.groups.BeginCommit(ctx, time.Now(), "g", offsets()))
+	n.producer = must(n.coordinator.End(ctx, time.Now(), "tx", txn.EndRequest{Producer: n.producer, Commit: true, BumpEpoch: v2}))
+}
+
+func TestSyncsInARowOfARegularProducer(t *testing.T) {
+	for v2, want := range map[bool]time.Duration{true: 3, false: 4} {
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Second) // delayed commits end
+			n := newNode(t)
+			n.flushAlways = true
+			n.start()
+			var syncs []time.Duration
+			for i := range int32(100) { // more than an ID keeps decisions
+				start := time.Now()
+				if v2 {
+					i = 0
+				}
+				n.transact(v2, i)
+				syncs = append(syncs, time.Since(start)/commitDelay)
+			}
+			if got := slices.Max(syncs[2:]); got != want {
+				t.Errorf("V2 %t: got %d syncs in a row, want %d from the third transaction on", v2, syncs, want)
+			}
+		})
+	}
+}
+
+func TestCommitOutlivesMarkersThatItDidNotWaitFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Second)
+		n := newNode(t)
+		n.flushAlways = true
+		n.start()
+		for range 3 {
+			n.transact(true, 0)
+		}
+		// The next transaction leaves out a partition whose marker is lost.
+		n.want(n.coordinator.Add(t.Context(), time.Now(), "tx", n.producer, participants, tenant.Owner{}), kafka.NoError)
+		time.Sleep(commitDelay)
+		n.produce()
+		time.Sleep(commitDelay)
+		n.fail(kafka.TopicPartition{Topic: "t"}, topicID, storagetest.FailLost)
+		for range 2 {
+			n.producer = must(n.coordinator.End(t.Context(), time.Now(), "tx", txn.EndRequest{Producer: n.producer, Commit: true, BumpEpoch: true}))
+			n.want(n.coordinator.Add(t.Context(), time.Now(), "tx", n.producer, participants[1:], tenant.Owner{}), kafka.NoError)
+		}
+		time.Sleep(commitDelay)
+		n.start()
+		if p := n.producerIn(0); p.TxnStart >= 0 {
+			t.Errorf("got the open transaction %+v, want it committed", p)
+		}
+		s := must(must(n.Partitions.GetByID(topicID, 0)).Read(t.Context(), -1, storage.Read{MaxBytes: 1 << 20, Committed: true}))
+		defer s.Records.Release()
+		if s.Offsets.LastStable != 8 || len(s.Aborted) > 0 {
+			t.Errorf("got %+v and the aborts %v, want four committed transactions", s.Offsets, s.Aborted)
+		}
+	})
+}
