@@ -721,6 +721,27 @@ tests:
               summary: records on late reach the disk late
               description: A power failure would lose more than three flush intervals of acknowledged records.
               runbook: docs/alerts.md#kaasdsyncsbehind
+  - name: a disk that hangs is no slow disk, short stall or long interval
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="hung"}', values: 0 0 30 90 0}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="hung"}', values: 1x4}
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="slow"}', values: 15x4}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="slow"}', values: 1x4}
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="one-stall"}', values: 0 0 0 40 0}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="one-stall"}', values: 1x4}
+      - {series: 'kaasd_storage_oldest_unsynced_seconds{instance="long-interval"}', values: 60x4}
+      - {series: 'kaasd_storage_flush_interval_seconds{instance="long-interval"}', values: 60x4}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: KaasdDiskHung
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: hung}
+            exp_annotations:
+              summary: the disk of data.dir on hung hangs
+              description: A write or sync has not returned for over 20 seconds. Producers and offset commits wait, and then time out.
+              runbook: docs/alerts.md#kaasddiskhung
+      - {eval_time: 4m, alertname: KaasdDiskHung, exp_alerts: []}
   - name: a start time that varies by a second is no restart
     interval: 1m
     input_series:

@@ -2,11 +2,15 @@ package integration
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/share"
 	"kaasd/internal/storage"
@@ -75,4 +79,55 @@ func TestNothingIsAcknowledgedOrShownBeforeItIsDurable(t *testing.T) {
 		r.MaxWaitMs, r.Topics = 0, c.topics(ackRange(1, 1, share.Accept))
 	}), "")
 	cutPower("ShareFetch", 2, 2, 2)
+}
+
+func TestMonitoringAnswersWhileTheDiskHangs(t *testing.T) {
+	t.Parallel()
+	for _, hanging := range []string{"sync", ""} { // the prefix of the calls that hang
+		fs := vfs.NewCrash("/data")
+		b := brokertest.Start(t, onCrashFS(fs, storage.FlushAlways, "boot"))
+		c := startTxnClient(dial(t, b.Plain), txnV2, "t", "unused", "trimmed", "deleted")
+		c.write("A", "t")
+		c.mustProduce("trimmed", batch(10))
+		c.mustProduce("deleted", batch(10))
+		call[message.OffsetCommitResponse](c.rawClient, 9, offsetCommitOf("g", "t", 0))
+		var hung atomic.Int32
+		resumed := make(chan struct{})
+		resume := sync.OnceFunc(func() { close(resumed) })
+		defer resume()
+		fs.Fail(func(call string) error {
+			if strings.HasPrefix(call, hanging) {
+				hung.Add(1)
+				<-resumed
+			}
+			return nil
+		})
+		send := func(version int16, m codec.Message) {
+			dial(t, b.Plain).send(version, m)
+			time.Sleep(50 * time.Millisecond) // so that it usually has its locks before the next
+		}
+		send(9, produceRequest("trimmed", 1, batch(10)))
+		eventually(t, "a call hangs", func() bool { return hung.Load() > 0 })
+		send(9, produceRequest("unused", 1, batch(10)))
+		send(9, offsetCommitOf("g", "t", 1))
+		send(9, offsetCommitOf("new", "t", 1))
+		send(5, c.endRequest(true))
+		send(2, &message.DeleteRecordsRequest{Topics: []message.DeleteRecordsTopic{{Name: "trimmed", Partitions: []message.DeleteRecordsPartition{{Offset: 1}}}}})
+		send(4, &message.DeleteTopicsRequest{TopicNames: []string{"deleted"}})
+		send(4, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{{Name: "new", NumPartitions: 1, ReplicationFactor: 1}}})
+		send(0, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
+			Entity: []message.AlterClientQuotasEntity{{EntityType: "user", EntityName: ptr("alice")}},
+			Ops:    []message.AlterClientQuotasOp{{Key: "producer_byte_rate", Value: 1000}},
+		}}})
+		for _, path := range []string{
+			"/metrics", "/livez", "/readyz", "/v1/status", "/v1/topics", "/v1/groups", "/v1/tenants", "/v1/quotas", "/v1/quotas/resolve?user=alice",
+			"/v1/usage", "/v1/usage/peaks", "/v1/policy", "/v1/bottlenecks", "/v1/history", "/v1/connections", "/v1/users", "/ui/",
+		} {
+			if status, body := httpGet(t, b, path); status != http.StatusOK {
+				t.Errorf("%s: got status %d: %s", path, status, body)
+			}
+		}
+		eventually(t, "the age shows it", func() bool { return scrape(t, b).sum("kaasd_storage_oldest_unsynced_seconds") > 0.3 })
+		resume()
+	}
 }

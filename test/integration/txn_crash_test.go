@@ -174,7 +174,7 @@ func TestRestartShowsNoTransactionOfAnIdleProducer(t *testing.T) {
 		c.must(c.end(true))
 	}
 	c.rawClient = dial(t, brokertest.Start(t, onCrashFS(fs.AfterPowerCut(0), storage.FlushAlways, "second boot")).Plain)
-	if got := c.state().TransactionState; got != "CompleteCommit" {
+	if got := c.state().State; got != "CompleteCommit" {
 		t.Errorf("got state %s, want CompleteCommit", got)
 	}
 	c.write("D", "t") // its registration waits again

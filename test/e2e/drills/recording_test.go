@@ -3,7 +3,6 @@
 package drills
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +19,6 @@ type target struct {
 	address string
 	labels  string // as in a selector
 	gone    bool   // service discovery does not list it
-	mayHang bool   // a scrape can time out
 
 	last    map[string]float64 // the real values of the last recorded scrape
 	added   map[string]float64 // what stretching has added to each counter
@@ -37,21 +35,12 @@ func (g *target) scrape(t *testing.T) scrape {
 	switch {
 	case g.gone:
 		return scrape{at: time.Now()}
-	case !harness.IsListening(g.address), g.mayHang && g.timesOut():
+	case !harness.IsListening(g.address):
 		return scrape{map[string]float64{"up": 0}, time.Now()}
 	}
 	values := harness.Metrics(t, g.address)
 	values["up"] = 1
 	return scrape{values, time.Now()}
-}
-
-// timesOut reports whether a scrape takes longer than Prometheus waits by default.
-func (g *target) timesOut() bool {
-	resp, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + g.address + "/metrics")
-	if err == nil {
-		resp.Body.Close()
-	}
-	return err != nil
 }
 
 func nameOf(series string) string {

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"kaasd/test/harness"
-	"kaasd/test/soak"
 )
 
 const (
@@ -70,23 +69,18 @@ var storageIncidents = []incident{
 	},
 	{
 		name: "the disk hangs", place: singleNode,
-		configure: func(d *drill) {
-			soak.Only(d.t) // its scrapes wait for their timeouts
-			d.useVolume()
-		},
-		prepare: withWriter,
+		configure: (*drill).useVolume,
+		prepare:   withWriter,
 		cause: func(d *drill) func() {
-			for _, g := range d.targets {
-				g.mayHang = true
-			}
 			harness.Run(d.t, harness.Command("mountpoint", d.volume.Dir)) // or the machine's file system would hang
 			harness.Run(d.t, harness.Command("fsfreeze", "--freeze", d.volume.Dir))
 			thaw := sync.OnceFunc(func() { harness.Run(d.t, harness.Command("fsfreeze", "--unfreeze", d.volume.Dir)) })
 			d.t.Cleanup(thaw)
 			return thaw
 		},
-		symptoms: isZero("up"),
-		fires:    []string{"KaasdDown"},
+		symptoms: above(23, "kaasd_storage_oldest_unsynced_seconds"),
+		fires:    []string{"KaasdDiskHung"},
+		may:      []string{"KaasdSyncsBehind", "KaasdProducersTimingOut"},
 	},
 	{
 		name: "a partition cannot be loaded", place: singleNode,
