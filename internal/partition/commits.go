@@ -5,6 +5,7 @@ import (
 	"time"
 	"unsafe"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
 
@@ -18,6 +19,13 @@ type commit struct {
 }
 
 func (c commit) done() bool { return c.log.Offsets().HighWatermark >= c.offset }
+
+func (c commit) wait(ctx context.Context) error {
+	if err := c.log.Wait(ctx, c.offset); err != nil && !c.done() {
+		return err
+	}
+	return nil
+}
 
 // Add records an append to p, which is one of about total. An append that is already committed
 // is skipped, so logs that commit on write cost no allocation.
@@ -45,21 +53,30 @@ func (c Commits) Done() bool {
 	return true
 }
 
-// Wait blocks until all appends are committed. Each append has started its commit, so those
-// overlap. Appends that are already committed succeed even after ctx has ended, or after their
-// log has moved to another broker. After an error the outcome is unknown.
+// Wait blocks until all appends of a single node are committed. Each append has started its commit, so
+// those overlap. Appends that are already committed succeed even after ctx has ended. After an error
+// the outcome is unknown.
+//
+// An append whose topic has been deleted succeeds too: it came first, and nothing of it is left to
+// sync. An error would make the producer repeat its batches for other topics.
 func (c Commits) Wait(ctx context.Context) error {
 	for _, one := range c {
-		if err := one.log.Wait(ctx, one.offset); err != nil && !one.done() {
+		if err := one.wait(ctx); err != nil && kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			return err
 		}
 	}
 	return nil
 }
 
-// WaitUntil is Wait with a deadline.
+// WaitUntil is Wait for a cluster, with a deadline. A committed append succeeds even after its log has
+// moved to another broker, and no other one does.
 func (c Commits) WaitUntil(ctx context.Context, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return c.Wait(ctx)
+	for _, one := range c {
+		if err := one.wait(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
 
@@ -39,6 +40,7 @@ func TestCommitsWaitWithoutAllocating(t *testing.T) {
 
 func TestCommitsWait(t *testing.T) {
 	failure := errors.New("commit failed")
+	deleted := kafka.Errorf(kafka.UnknownTopicOrPartition, "the topic was deleted")
 	for _, tt := range []struct {
 		name       string
 		logs       []slowLog
@@ -50,6 +52,8 @@ func TestCommitsWait(t *testing.T) {
 		{"one log", []slowLog{{}}, 2, 100 * time.Millisecond, nil},
 		{"waits overlap", []slowLog{{}, {}, {}}, 2, 100 * time.Millisecond, nil},
 		{"one log fails", []slowLog{{}, {err: failure}}, 2, 100 * time.Millisecond, failure},
+		{"a topic is deleted", []slowLog{{err: deleted}, {}}, 2, 100 * time.Millisecond, nil},
+		{"a log fails after a deletion", []slowLog{{err: deleted}, {err: failure}}, 2, 100 * time.Millisecond, failure},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
