@@ -719,7 +719,7 @@ tests:
           - exp_labels: {severity: warning, instance: late}
             exp_annotations:
               summary: records on late reach the disk late
-              description: A power failure would lose more than three flush intervals of acknowledged records.
+              description: Producers wait for the disk. With log.flush=interval, a power failure would lose more than three intervals of records.
               runbook: docs/alerts.md#kaasdsyncsbehind
   - name: a disk that hangs is no slow disk, short stall or long interval
     interval: 1m

@@ -24,6 +24,7 @@ var samples = map[string]string{
 	"authorizer.class.name":             "acl",
 	"http.listen":                       "127.0.0.1:0",
 	"compression.type":                  "zstd",
+	"log.flush":                         "interval",
 	"log.cleanup.policy":                "compact",
 	"log.cleaner.min.cleanable.ratio":   "0.25",
 	"log.cleaner.io.buffer.load.factor": "0.75",

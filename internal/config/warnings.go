@@ -39,7 +39,7 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 
 func (c *Config) settingWarnings() []string {
 	return slices.Concat(c.warnings, c.fileModeWarnings(), c.superUserWarnings(), c.requiredEntryWarnings(),
-		c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
+		c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings(), c.flushWarnings())
 }
 
 func (c *Config) accessWarnings() []string {

@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -43,7 +44,8 @@ func TestProducerThatExitsWhileItWaitsForTheDiskLosesNothing(t *testing.T) {
 	defer resume()
 	b := brokertest.Start(t, func(c *broker.Config) {
 		c.DataDir, c.Storage.FS = "/data", disk
-		c.MemoryLimit = 60 << 20 // a twelfth is over five batches
+		c.Storage.Flush = storage.FlushInterval // the first batches are acknowledged during the stall
+		c.MemoryLimit = 60 << 20                // a twelfth is over five batches
 	})
 	busy, quiet := dial(t, b.Plain), dial(t, b.Plain)
 	busy.clientID = "busy"

@@ -67,7 +67,7 @@ func TestDescribeStaticBrokerConfigs(t *testing.T) {
 		{"ssl.enabled.protocols", "TLSv1.3", "STATIC_BROKER_CONFIG"},
 		{"ssl.principal.mapping.rules", "DEFAULT", "DEFAULT_CONFIG"},
 		{"listener.name.sasl_plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-256", "STATIC_BROKER_CONFIG"},
-		{"log.flush", "interval", "DEFAULT_CONFIG"},
+		{"log.flush", "always", "DEFAULT_CONFIG"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.key, func(t *testing.T) {

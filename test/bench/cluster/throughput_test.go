@@ -30,7 +30,7 @@ func BenchmarkThroughput(b *testing.B) {
 		defer c.Etcd.Close()
 		defer c.MinIO.Kill()
 		put, get := bareRates(b, c.MinIO)
-		single := transfer(b, harness.RunSingleNode(b, "--log-flush=always"), batch)
+		single := transfer(b, harness.RunSingleNode(b), batch)
 		cluster := transfer(b, c.Nodes[0].Broker, batch)
 		return figures{
 			"produce-MB/s": megabytes / cluster.produce, "put-MB/s": put, "produce/put": megabytes / cluster.produce / put,

@@ -23,7 +23,7 @@ var storageIncidents = []incident{
 		name: "the disk fails", place: singleNode,
 		configure: func(d *drill) {
 			d.useVolume()
-			d.addFlags("--log-flush-interval-ms=5000") // so that the failure finds unsynced records
+			d.addFlags("--log-flush=interval", "--log-flush-interval-ms=5000") // so that the failure finds unsynced records
 		},
 		prepare: withWriter,
 		cause: func(d *drill) func() {
@@ -40,10 +40,7 @@ var storageIncidents = []incident{
 	},
 	{
 		name: "the disk of an idle broker fails", place: singleNode,
-		configure: func(d *drill) {
-			d.useVolume()
-			d.addFlags("--log-flush=always")
-		},
+		configure: (*drill).useVolume,
 		cause: func(d *drill) func() {
 			remedy := d.failDisk()
 			d.keepWriting("checkout", 100)
@@ -136,8 +133,14 @@ var storageIncidents = []incident{
 	},
 	{
 		name: "a bad block cuts a segment", place: singleNode,
+		// By default, damage in the last batch looks like a write that was never acknowledged.
+		configure: func(d *drill) { d.addFlags("--log-flush=interval") },
 		cause: func(d *drill) func() {
 			d.Kill()
+			copies, _ := filepath.Glob(filepath.Join(d.DataDir, "wal", "*")) // they would repair the segment
+			for _, name := range copies {
+				harness.Must(d.t, os.Remove(name))
+			}
 			d.editSegment(func(b []byte) []byte { b[len(b)-1] ^= 1; return b })
 			d.start()
 			if cut, _ := filepath.Glob(filepath.Join(filepath.Dir(d.segment()), "*.cut")); len(cut) != 1 {
