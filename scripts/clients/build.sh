@@ -10,7 +10,7 @@ for brought in venv node kafka-clients-{3.6.2,3.9.2,4.0.0,4.4.0}; do
   echo "$cache/$brought is not there: scripts/install.sh brings the clients" >&2
   exit 1
 done
-go build -C "$root/scripts/clients/go" -o "$cache/clients/go/" ./franz ./sarama ./kafkago ./kafkagofetch ./kafkagogroup ./kafkagoreader ./numbered ./fleet
+go build -C "$root/scripts/clients/go" -o "$cache/clients/go/" ./franz ./sarama ./kafkago ./kafkagofetch ./kafkagogroup ./kafkagoreader ./numbered ./fleet ./burst
 source=$root/scripts/clients/java/Client.java
 for version in 3.6.2 3.9.2 4.0.0 4.4.0; do
   classes=$cache/clients/java-$version

@@ -4,20 +4,21 @@
 // file system down without flushing, and mounts it again. That discards the page cache and the
 // uncommitted journal. It does not model a disk that loses or reorders writes in its own cache.
 //
-// For each log.flush mode, with the same boot ID and with another one, the tests check that:
+// With no setting, the tests check that:
 //
-//   - A log loses only a tail, and under "always" no acknowledged record or offset. Under "os" some
-//     must be lost, or the cuts test nothing.
-//   - No committed offset lies beyond the end of its partition.
-//   - Acknowledged transactions are whole, except under "os". One that spans the cut commits whole
-//     or not at all.
-//   - An idempotent producer that runs through all cuts gets no error.
+//   - A cut takes no acknowledged record, offset or transaction, and nothing that a consumer has read.
+//     An open transaction continues, and an idempotent producer gets no error.
+//   - The broker then reports no loss in the metrics of its alerts, and leaves no .cut file.
+//   - That also holds for new, rolled, compacted and trimmed logs, deleted topics, reused files of the
+//     write-ahead log, a full disk, few file descriptors, and further cuts during the replay.
 //
-// Other tests cover shared flushes, failed syncs and a saturated disk.
+// With log.flush=interval and os, a log loses only a tail, and no committed offset lies beyond its end.
+// Under "interval", transactions stay whole. Under "os" something must be lost, or the cuts test nothing.
 //
 // A sync fails for real on an image in a full tmpfs, as on a thin-provisioned volume.
 //
-// The tests on a slow disk also check that the light producers of a team keep up beside its backfill.
+// On a slow disk, the light producers of a team keep up beside its backfill, and the first records of
+// 2,000 partitions take so few flushes that no client repeats them.
 //
 // The tests need SOAK=1, Linux and root.
 package powercut

@@ -20,7 +20,7 @@ func TestThrottledGroupReadsEverythingAfterFailedSync(t *testing.T) {
 	if !sandbox.Enter(t) {
 		return
 	}
-	n := startThinNode(t, harness.Binary(t), "xfs", "always")
+	n := startThinNode(t, harness.Binary(t), "xfs", "")
 	n.outliveFailedSync(true, false)
 	n.checkAcked()
 	if t.Failed() { // the consumers would wait for the lost records

@@ -3,6 +3,7 @@
 package powercut
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,24 +31,23 @@ const (
 // thinNode is a node on a thin-provisioned volume: a sparse image in a small tmpfs, the pool.
 // While the pool is full, the file system accepts writes, and their sync fails.
 type thinNode struct {
-	node
+	*node
 	pool  string
 	acked []*kgo.Record // of the topic "thin"
 }
 
 // startThinNode must run in a sandbox, which keeps its mounts private.
 func startThinNode(t *testing.T, binary, kind, flush string) *thinNode {
-	n := &thinNode{node: node{t: t, flush: flush}, pool: t.TempDir()}
+	n := &thinNode{pool: t.TempDir()}
 	harness.Must(t, unix.Mount("tmpfs", n.pool, "tmpfs", 0, fmt.Sprint("size=", thinBytes)))
 	t.Cleanup(func() { harness.Eventually(t, func() error { return unix.Unmount(n.pool, 0) }) })
-	n.volume = &volume{harness.MountImage(t, harness.Format{Kind: kind}, filepath.Join(n.pool, "image"), thinBytes)}
+	v := &volume{harness.MountImage(t, harness.Format{Kind: kind}, filepath.Join(n.pool, "image"), thinBytes)}
 	// Only free blocks stay sparse. A failed write of the journal would stop the whole file system.
-	harness.Run(t, harness.Command("fallocate", "--length", fmt.Sprint(thinBytes), n.volume.Image))
-	harness.Run(t, harness.Command("fstrim", n.volume.Dir))
+	harness.Run(t, harness.Command("fallocate", "--length", fmt.Sprint(thinBytes), v.Image))
+	harness.Run(t, harness.Command("fstrim", v.Dir))
 
-	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"), "--log-flush", flush)
-	harness.Must(t, n.Start())
-	n.killAtEnd()
+	n.node = newNode(t, binary, v, flush)
+	n.Run(t)
 	harness.CreateTopic(t, []string{n.Address}, "thin", thinPartitions, nil)
 	return n
 }
@@ -98,14 +98,9 @@ func (n *thinNode) failSync(end func()) {
 	harness.Must(t, os.Remove(filler))
 }
 
-func (n *thinNode) segments() []string {
-	names, _ := filepath.Glob(filepath.Join(n.DataDir, "thin-*", "*.log")) // the pattern is valid
-	return names
-}
-
 // evictSegments does what memory pressure may do at any time.
 func (n *thinNode) evictSegments() {
-	for _, name := range n.segments() {
+	for _, name := range n.files("thin-*/*.log") {
 		f, err := os.Open(name)
 		harness.Must(n.t, err)
 		harness.Must(n.t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
@@ -121,7 +116,7 @@ func (n *thinNode) restart() {
 		_, err := os.ReadFile(name)
 		return errors.Is(err, unix.EIO)
 	}
-	if !slices.ContainsFunc(n.segments(), isUnreadable) {
+	if !slices.ContainsFunc(n.files("thin-*/*.log"), isUnreadable) {
 		return
 	}
 	harness.Must(n.t, n.WaitForOutput("input/output error"))
@@ -142,7 +137,7 @@ func (n *thinNode) outliveFailedSync(killed, evicted bool) {
 	if evicted {
 		n.evictSegments()
 	}
-	if evicted && n.flush != "always" {
+	if evicted && !n.isDurable() {
 		// The records of the failed sync were acknowledged from memory, and are nowhere now.
 		n.acked = n.acked[:thinPartitions]
 	}
@@ -153,7 +148,7 @@ func (n *thinNode) outliveFailedSync(killed, evicted bool) {
 	} else {
 		harness.Must(t, n.Stop())
 	}
-	if killed && n.flush != "always" { // a power cut may take its last records
+	if killed && !n.isDurable() { // a power cut may take its last records
 		n.volume.remount(t)
 	} else {
 		n.volume.cutPower(t)
@@ -185,14 +180,13 @@ func TestFailedSyncLosesNothing(t *testing.T) {
 	}
 	binary := harness.Binary(t)
 	for _, kind := range []string{"ext4", "xfs"} {
-		for _, flush := range []string{"always", "interval"} {
+		for _, flush := range []string{"", "interval"} {
 			for _, stop := range []string{"killed", "stopped", "evicted"} {
-				t.Run(kind+"/"+flush+"/"+stop, func(t *testing.T) {
+				t.Run(kind+"/"+cmp.Or(flush, "default")+"/"+stop, func(t *testing.T) {
 					n := startThinNode(t, binary, kind, flush)
 					n.outliveFailedSync(stop == "killed", stop == "evicted")
 					n.checkAcked()
-					harness.Must(t, n.Stop())
-					harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
+					n.stopAndVerify()
 				})
 			}
 		}

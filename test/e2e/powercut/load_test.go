@@ -18,19 +18,36 @@ import (
 	"kaasd/test/harness"
 )
 
-const eventPartitions = 2
+// The partitions of "events".
+const (
+	followedPartitions = 2 // the first ones, with acks=all
+	acksOnePartition   = 2
+	acksZeroPartition  = 3 // only a consumer's reads promise anything here
+	eventPartitions    = 4
+)
 
-// load writes until the broker is killed, and notes what was acknowledged. A producer writes to
-// "events", and the group "follower" commits its offsets. Another producer writes the same
-// value to "left" and "right" in each transaction.
+// load writes until the broker is killed, and notes what was acknowledged or read. Producers write to
+// "events", a consumer reads it, and the group "follower" commits offsets. Another producer writes the
+// same value to "left" and "right" in each transaction.
 type load struct {
 	batches, transactions atomic.Int64
+	reads                 [eventPartitions]atomic.Int64
 	stop                  func()
 
 	// Valid after stop.
-	events    [eventPartitions]map[int64]string // by offset
-	offsets   [eventPartitions]int64            // of the group
-	committed []string
+	acked, read [eventPartitions]map[int64]string // by offset
+	offsets     [followedPartitions]int64         // of the group
+	committed   []string
+}
+
+// hasBegun reports whether every client has had a success.
+func (l *load) hasBegun() bool {
+	for partition := range l.reads {
+		if l.reads[partition].Load() == 0 {
+			return false
+		}
+	}
+	return l.transactions.Load() > 0
 }
 
 func newClient(t *testing.T, address string, options ...kgo.Opt) *kgo.Client {
@@ -44,34 +61,74 @@ func newClient(t *testing.T, address string, options ...kgo.Opt) *kgo.Client {
 
 func startLoad(t *testing.T, address string, round int) *load {
 	l := &load{}
+	for partition := range eventPartitions {
+		l.acked[partition] = map[int64]string{}
+		l.read[partition] = map[int64]string{}
+	}
 	ctx, cancel := context.WithCancel(t.Context())
-	plain := newClient(t, address)
-	transactional := newClient(t, address, kgo.TransactionalID("load"))
+	var clients []*kgo.Client
 	var wg sync.WaitGroup
-	wg.Go(func() { l.writeEvents(ctx, plain, round) })
-	wg.Go(func() { l.writeTransactions(ctx, transactional, round) })
+	run := func(work func(*kgo.Client), options ...kgo.Opt) {
+		client := newClient(t, address, options...)
+		clients = append(clients, client)
+		wg.Go(func() { work(client) })
+	}
+	run(func(c *kgo.Client) { l.writeEvents(ctx, c, round) })
+	run(func(c *kgo.Client) { l.writeTransactions(ctx, c, round) }, kgo.TransactionalID("load"))
+	run(func(c *kgo.Client) { l.writePartition(ctx, c, round, acksOnePartition) }, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	run(func(c *kgo.Client) { l.writePartition(ctx, c, round, acksZeroPartition) }, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
+	run(func(c *kgo.Client) { l.readEvents(ctx, c) }, kgo.ConsumeTopics("events"), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 	l.stop = func() {
 		cancel()
-		plain.Close()
-		transactional.Close()
+		for _, client := range clients {
+			client.Close()
+		}
 		wg.Wait()
 	}
 	t.Cleanup(l.stop)
 	return l
 }
 
-func (l *load) writeEvents(ctx context.Context, client *kgo.Client, round int) {
-	for partition := range l.events {
-		l.events[partition] = map[int64]string{}
+// eventValue is mostly small enough for the write-ahead log, and now and then needs the log's own sync.
+func eventValue(round, n int) string {
+	size := 10_000
+	if n%31 == 30 {
+		size = 100_000
 	}
-	for n := 0; ctxtime.Sleep(ctx, time.Millisecond); n++ {
-		partition := int32(n % eventPartitions)
-		value := fmt.Sprintf("%d-%d %s", round, n, strings.Repeat("x", 10_000))
+	return fmt.Sprintf("%d-%d %s", round, n, strings.Repeat("x", size))
+}
+
+func (l *load) writePartition(ctx context.Context, client *kgo.Client, round int, partition int32) {
+	for n := 0; ctxtime.Sleep(ctx, 5*time.Millisecond); n++ {
+		value := eventValue(round, n)
 		r, err := client.ProduceSync(ctx, &kgo.Record{Topic: "events", Partition: partition, Value: []byte(value)}).First()
 		if err != nil {
 			return
 		}
-		l.events[partition][r.Offset] = value
+		if partition != acksZeroPartition {
+			l.acked[partition][r.Offset] = value
+		}
+	}
+}
+
+func (l *load) readEvents(ctx context.Context, client *kgo.Client) {
+	for ctx.Err() == nil {
+		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			l.read[r.Partition][r.Offset] = string(r.Value)
+			l.reads[r.Partition].Add(1)
+		})
+	}
+}
+
+func (l *load) writeEvents(ctx context.Context, client *kgo.Client, round int) {
+	for n := 0; ctxtime.Sleep(ctx, time.Millisecond); n++ {
+		partition := int32(n % followedPartitions)
+		value := eventValue(round, n)
+		r, err := client.ProduceSync(ctx, &kgo.Record{Topic: "events", Partition: partition, Value: []byte(value)}).First()
+		if err != nil {
+			return
+		}
+		l.acked[partition][r.Offset] = value
 		if err := commitAfter(ctx, client, "follower", r); err != nil {
 			return
 		}

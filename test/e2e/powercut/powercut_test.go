@@ -3,11 +3,10 @@
 package powercut
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 
@@ -17,44 +16,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/test/harness"
-	"kaasd/test/soak"
 )
 
 const cutsPerNode = 4
 
-// node is a broker on a volume, with what earlier cuts have left of its topics.
-type node struct {
-	*harness.Broker
-	t       *testing.T
-	volume  *volume
-	flush   string
+// loadedNode is a node with what earlier cuts have left of its topics.
+type loadedNode struct {
+	*node
 	reboots bool
 
 	idempotent *kgo.Client // runs through all cuts, and fails on a sequence error
 	onDisk     [eventPartitions][]string
-	lost       int // acknowledged events
+	lost       int // events that were acknowledged or read
 }
 
 func TestPowerCuts(t *testing.T) {
-	soak.Only(t)
-	binary := harness.Binary(t)
-	for _, kind := range []string{"ext4", "xfs"} {
-		for _, flush := range []string{"always", "interval", "os"} {
+	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
+		for _, flush := range []string{"", "interval", "os"} {
 			for boot, reboots := range map[string]bool{"new boot ID": true, "same boot ID": false} {
-				t.Run(kind+"/"+flush+"/"+boot, func(t *testing.T) {
-					n := &node{t: t, volume: mountVolume(t, kind), flush: flush, reboots: reboots}
-					n.run(binary)
+				t.Run(cmp.Or(flush, "default")+"/"+boot, func(t *testing.T) {
+					var flags []string
+					if flush != "" {
+						flags = []string{"--log-flush-interval-ms", "400"}
+					}
+					n := &loadedNode{node: newNode(t, binary, mountVolume(t, kind), flush, flags...), reboots: reboots}
+					n.run()
 				})
 			}
 		}
-	}
+	})
 }
 
-func (n *node) run(binary string) {
+func (n *loadedNode) run() {
 	t := n.t
-	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"), "--log-flush", n.flush, "--log-flush-interval-ms", "400")
-	harness.Must(t, n.Start())
-	n.killAtEnd()
+	n.Run(t)
 	seeds := []string{n.Address}
 	harness.CreateTopic(t, seeds, "events", eventPartitions, map[string]*string{"segment.bytes": new("1048576")})
 	harness.CreateTopic(t, seeds, "debits", 1, map[string]*string{"flush.messages": new("1")})
@@ -65,32 +60,18 @@ func (n *node) run(binary string) {
 	for round := range cutsPerNode {
 		n.cutUnderLoad(round)
 	}
-	t.Logf("%d cuts lost %d acknowledged events", cutsPerNode, n.lost)
+	t.Logf("%d cuts lost %d events that were acknowledged or read", cutsPerNode, n.lost)
 	if n.flush == "os" && n.lost == 0 {
 		t.Error("the cuts lost nothing that was unsynced, so they test nothing")
 	}
-	harness.Must(t, n.Stop())
-	harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
+	n.stopAndVerify()
 }
 
-func (n *node) killAtEnd() {
-	t := n.t
-	t.Cleanup(func() {
-		n.Kill()
-		for _, crash := range n.Crashes() {
-			t.Errorf("the broker crashed:\n%s", crash)
-		}
-		if t.Failed() {
-			t.Log(n.Tail())
-		}
-	})
-}
-
-func (n *node) cutUnderLoad(round int) {
+func (n *loadedNode) cutUnderLoad(round int) {
 	t := n.t
 	l := startLoad(t, n.Address, round)
 	batches := 50 + rand.Int64N(400)
-	harness.Must(t, n.WaitUntil(func() bool { return l.batches.Load() >= batches && l.transactions.Load() > 0 }))
+	harness.Must(t, n.WaitUntil(func() bool { return l.batches.Load() >= batches && l.hasBegun() }))
 	value := fmt.Sprint("transfer-", round)
 	transfer := n.beginTransfer(value)
 
@@ -107,16 +88,19 @@ func (n *node) cutUnderLoad(round int) {
 	n.checkTransactions(l)
 	n.endTransfer(transfer, value)
 	n.writeIdempotently()
+	if n.isDurable() {
+		n.checkReportsNoLoss()
+	}
 }
 
-func (n *node) writeIdempotently() {
+func (n *loadedNode) writeIdempotently() {
 	n.t.Helper()
 	harness.Must(n.t, n.idempotent.ProduceSync(n.t.Context(), &kgo.Record{Topic: "credits"}).FirstErr())
 }
 
 // beginTransfer leaves a transaction whose debit is synced. Its credit need not be, but a
 // group's offset after that credit is. The broker can then notice the loss without a reboot.
-func (n *node) beginTransfer(value string) *kgo.Client {
+func (n *loadedNode) beginTransfer(value string) *kgo.Client {
 	t := n.t
 	n.writeIdempotently()
 	client := newClient(t, n.Address, kgo.TransactionalID(value), kgo.TransactionTimeout(harness.Timeout))
@@ -133,10 +117,10 @@ func (n *node) beginTransfer(value string) *kgo.Client {
 	return client
 }
 
-func (n *node) endTransfer(client *kgo.Client, value string) {
+func (n *loadedNode) endTransfer(client *kgo.Client, value string) {
 	defer client.Close()
 	err := client.EndTransaction(n.t.Context(), kgo.TryCommit)
-	if err != nil && n.flush == "always" {
+	if err != nil && n.isDurable() {
 		n.t.Errorf("%s did not continue: %v", value, err)
 	}
 	for _, topic := range []string{"debits", "credits"} {
@@ -146,20 +130,8 @@ func (n *node) endTransfer(client *kgo.Client, value string) {
 	}
 }
 
-// changeBootID makes the last run look like one of another kernel.
-func (n *node) changeBootID() {
-	name := filepath.Join(n.DataDir, "meta.properties")
-	properties, err := os.ReadFile(name)
-	harness.Must(n.t, err)
-	bootID := regexp.MustCompile(`(?m)^boot\.id=.+$`)
-	if !bootID.Match(properties) {
-		n.t.Fatalf("%s has no boot ID:\n%s", name, properties)
-	}
-	harness.Must(n.t, os.WriteFile(name, bootID.ReplaceAll(properties, []byte("boot.id=earlier")), 0o600))
-}
-
 // checkGroups checks that no group would skip the next record.
-func (n *node) checkGroups(l *load) {
+func (n *loadedNode) checkGroups(l *load) {
 	t := n.t
 	admin := kadm.NewClient(newClient(t, n.Address))
 	defer admin.Close()
@@ -175,21 +147,25 @@ func (n *node) checkGroups(l *load) {
 			if end, _ := ends.Lookup(o.Topic, o.Partition); o.At > end.Offset {
 				t.Errorf("group %s is at offset %d of %s-%d, which ends at %d", group, o.At, o.Topic, o.Partition, end.Offset)
 			}
-			if n.flush == "always" && o.Topic == "events" && o.At < l.offsets[o.Partition] {
-				t.Errorf("group %s is at offset %d of events-%d, but committed %d", group, o.At, o.Partition, l.offsets[o.Partition])
-			}
 		})
+		for partition, want := range l.offsets {
+			got, _ := offsets.Lookup("events", int32(partition))
+			if n.isDurable() && group == "follower" && got.At < want {
+				t.Errorf("group %s is at offset %d of events-%d, but committed %d", group, got.At, partition, want)
+			}
+		}
 	}
 }
 
-// checkEvents checks that only a tail is lost, and under log.flush=always nothing.
-func (n *node) checkEvents(l *load) {
+// checkEvents checks that only a tail is lost, and by default nothing.
+func (n *loadedNode) checkEvents(l *load) {
 	for partition, before := range n.onDisk {
 		got := n.readCommitted("events", int32(partition))
 		if len(got) < len(before) || !slices.Equal(got[:len(before)], before) {
 			n.t.Fatalf("events-%d has %d records, which do not begin with the %d from before", partition, len(got), len(before))
 		}
-		for offset, want := range l.events[partition] {
+		maps.Copy(l.acked[partition], l.read[partition])
+		for offset, want := range l.acked[partition] {
 			switch {
 			case offset >= int64(len(got)):
 				n.lost++
@@ -199,12 +175,12 @@ func (n *node) checkEvents(l *load) {
 		}
 		n.onDisk[partition] = got
 	}
-	if n.flush == "always" && n.lost > 0 {
-		n.t.Errorf("%d acknowledged events are lost", n.lost)
+	if n.isDurable() && n.lost > 0 {
+		n.t.Errorf("%d events are lost that were acknowledged or read", n.lost)
 	}
 }
 
-func (n *node) checkTransactions(l *load) {
+func (n *loadedNode) checkTransactions(l *load) {
 	if n.flush == "os" { // its commits sync nothing
 		return
 	}
@@ -216,33 +192,5 @@ func (n *node) checkTransactions(l *load) {
 		if !slices.Contains(left, value) {
 			n.t.Errorf("the acknowledged transaction %s is lost", value)
 		}
-	}
-}
-
-// readCommitted returns the values below the last stable offset.
-func (n *node) readCommitted(topic string, partition int32) (values []string) {
-	conn, err := harness.Dial(n.Address, harness.Timeout)
-	harness.Must(n.t, err)
-	defer conn.Close()
-	options := kgo.ProcessFetchPartitionOpts{IsolationLevel: kgo.ReadCommitted(), Topic: topic, Partition: partition}
-	for {
-		req := kmsg.FetchRequest{Version: 11, ReplicaID: -1, MaxBytes: 1 << 20, IsolationLevel: 1, SessionEpoch: -1}
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{
-			{Partition: partition, CurrentLeaderEpoch: -1, FetchOffset: options.Offset, PartitionMaxBytes: 1 << 20},
-		}}}
-		var resp kmsg.FetchResponse
-		harness.Must(n.t, conn.RoundTrip(&req, &resp))
-		fetched, next := kgo.ProcessFetchPartition(options, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-		harness.Must(n.t, fetched.Err)
-		for _, r := range fetched.Records {
-			values = append(values, string(r.Value))
-		}
-		if next >= fetched.LastStableOffset {
-			return values
-		}
-		if next == options.Offset {
-			n.t.Fatalf("%s-%d returns nothing at offset %d, below %d", topic, partition, next, fetched.LastStableOffset)
-		}
-		options.Offset = next
 	}
 }

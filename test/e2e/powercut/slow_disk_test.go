@@ -3,6 +3,7 @@
 package powercut
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -15,10 +16,10 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/slowdisk"
-	"kaasd/test/soak"
 )
 
-// maxLoss is the age of the oldest record that a topic may lose. The disk sets the pace, not the CPU.
+// maxLoss is the age of the oldest record that a topic may lose with log.flush=interval. The disk sets
+// the pace, not the CPU.
 var maxLoss = map[string]time.Duration{slowdisk.Quiet: 2 * time.Second, slowdisk.Busy: 3 * time.Second}
 
 // logEnds is where the partitions ended at some time.
@@ -28,29 +29,26 @@ type logEnds struct {
 }
 
 func TestPowerCutWhileATeamOutrunsTheDisk(t *testing.T) {
-	soak.Only(t)
-	binary := harness.Binary(t)
-	for _, kind := range []string{"ext4", "xfs"} {
+	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
 		for name, teams := range map[string]slowdisk.Teams{
 			"1 partition":    {Partitions: 1, Writers: []string{slowdisk.Busy}},
 			"200 partitions": {Partitions: 200, Writers: []string{slowdisk.Busy}},
 			"Java":           {Partitions: 32},
 		} {
-			t.Run(kind+"/"+name, func(t *testing.T) {
-				disk := slowdisk.Mount(t, kind)
-				n := &node{t: t, volume: &volume{disk.Volume}}
-				n.Broker = harness.NewBroker(binary, filepath.Join(disk.Dir, "data"), slowdisk.PoolFlags(t)...)
-				harness.Must(t, n.Start())
-				n.killAtEnd()
-				teams.Address = n.Address
-				teams.CreateTopics(t)
-				n.cutBesideBackfill(disk, teams)
-				n.checkAllTeamsWrite(teams)
-				harness.Must(t, n.Stop())
-				harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
-			})
+			for _, flush := range []string{"", "interval"} {
+				t.Run(cmp.Or(flush, "default")+"/"+name, func(t *testing.T) {
+					disk := slowdisk.Mount(t, kind)
+					n := newNode(t, binary, &volume{disk.Volume}, flush, slowdisk.PoolFlags(t)...)
+					n.Run(t)
+					teams.Address = n.Address
+					teams.CreateTopics(t)
+					n.cutBesideBackfill(disk, teams)
+					n.checkAllTeamsWrite(teams)
+					n.stopAndVerify()
+				})
+			}
 		}
-	}
+	})
 }
 
 // cutBesideBackfill lets Java be the neighbor if teams has no writer.
@@ -62,7 +60,7 @@ func (n *node) cutBesideBackfill(disk *slowdisk.Disk, teams slowdisk.Teams) {
 		stopJava = n.startJavaBackfill()
 	}
 	const seconds = 15
-	before := n.segmentBytes()
+	before := n.bytesOf("*/*.log")
 	load := teams.Start(t)
 	admin := kadm.NewClient(newClient(t, n.Address))
 	var history []logEnds
@@ -70,24 +68,23 @@ func (n *node) cutBesideBackfill(disk *slowdisk.Disk, teams slowdisk.Teams) {
 		time.Sleep(50 * time.Millisecond)
 		history = append(history, n.logEnds(admin))
 	}
-	if rate := (n.segmentBytes() - before) / seconds; rate < slowdisk.BytesPerSecond/2 {
+	if rate := (n.bytesOf("*/*.log") - before) / seconds; rate < slowdisk.BytesPerSecond/2 {
 		t.Errorf("the teams wrote only %d bytes/s, so the cut tests nothing (is the machine idle?)", rate)
 	}
 	cut := time.Now()
 	disk.CutPower() // before the kill, which would let the running syncs finish
 	responses := load.Stop(t)
 	stopJava()
-	n.Kill()
-	harness.Must(t, n.volume.ShutDown())
-	n.volume.detach(t)
-	disk.Fast()
-	harness.Must(t, n.volume.Mount())
+	n.restorePower(disk)
 	harness.Must(t, n.Start())
 
 	kept := n.logEnds(kadm.NewClient(newClient(t, n.Address))).offsets
 	for topic, limit := range maxLoss {
 		records, age := lossOf(kept[topic], history, cut)
 		t.Logf("%s lost %d records, the oldest from %.2f s before the cut", topic, records, age.Seconds())
+		if n.isDurable() && records > 0 {
+			t.Errorf("%s lost records that consumers could read", topic)
+		}
 		if age > limit {
 			t.Errorf("%s lost a record that was %v old, want at most %v", topic, age, limit)
 		}
@@ -101,16 +98,9 @@ func (n *node) cutBesideBackfill(disk *slowdisk.Disk, teams slowdisk.Teams) {
 	if got := len(n.readCommitted(slowdisk.Durable, 0)); got < acked {
 		t.Errorf("the topic with flush.messages=1 has %d records, want the %d that were acknowledged", got, acked)
 	}
-}
-
-func (n *node) segmentBytes() (sum int64) {
-	names, _ := filepath.Glob(filepath.Join(n.DataDir, "*", "*.log")) // the pattern is valid
-	for _, name := range names {
-		info, err := os.Stat(name)
-		harness.Must(n.t, err)
-		sum += info.Size()
+	if n.isDurable() {
+		n.checkReportsNoLoss()
 	}
-	return sum
 }
 
 func (n *node) logEnds(admin *kadm.Client) logEnds {
