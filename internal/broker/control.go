@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/internal/storage/backup"
 	"kaasd/internal/storage/control"
+	"kaasd/internal/storage/segment"
 )
 
 // EnableControl makes Run serve backups and the given operations on the control socket. It
@@ -20,7 +21,14 @@ func (b *Broker) EnableControl(operations map[string]control.Handler) {
 	if !b.cfg.Cluster.Enabled() {
 		fsys := backup.NewFS(b.cfg.DataDir)
 		b.cfg.Storage.FS = fsys
-		b.operations[backup.Operation] = fsys.Handler(b.log.Named("backup"))
+		serve := fsys.Handler(b.log.Named("backup"))
+		b.operations[backup.Operation] = func(ctx context.Context, c *control.Conn) error {
+			// A backup has no write-ahead log.
+			if err := b.store.(*segment.Store).CheckReplayed(); err != nil {
+				return err
+			}
+			return serve(ctx, c)
+		}
 	}
 }
 

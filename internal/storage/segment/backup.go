@@ -167,8 +167,8 @@ func (s *Store) recoverCopiedLog(tp kafka.TopicPartition, m *checkpointEntry) (*
 	}
 	defer l.closeStopped()
 	l.recoverAtStart()
-	if l.state == nil && l.lastError != "" {
-		return nil, errors.New(strings.TrimPrefix(l.lastError, "open"))
+	if f := l.loadFailed.Load(); f != nil {
+		return nil, f.err
 	}
 	if err := l.shutdown(); err != nil {
 		return nil, err

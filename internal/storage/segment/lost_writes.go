@@ -23,7 +23,8 @@ func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
 //   - The run ended uncleanly without Options.FlushAlways, and either the kernel may have
 //     restarted since, a log is shorter than at that run's last checkpoint, or a log has
 //     damage that a killed process cannot leave.
-//   - The run ended uncleanly, and recovery has truncated a log below its recovery point.
+//   - The run ended uncleanly, and recovery has truncated a log below its recovery point, the WAL is damaged,
+//     or a log has damage although the kernel has not restarted.
 //
 // It stays true across restarts until AcknowledgeLostWrites.
 func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites || s.Healthy() != nil }
@@ -58,14 +59,16 @@ func (s *Store) saveFailure() {
 }
 
 // noteLostWrites sets MayHaveLostWrites if a truncation in seg may take acknowledged batches. That
-// finds a failed sync which the disk has kept saveFailure from noting.
-func (r *recovery) noteLostWrites(seg *segment, reason error) error {
+// finds a failed sync which the disk has kept saveFailure from noting. replaced says that the WAL has the tail.
+func (r *recovery) noteLostWrites(seg *segment, reason error, replaced bool) error {
 	s := r.l.store
 	if !s.live || s.clean || s.strict(r.l.tp) || s.props.Load().lostWrites {
 		return nil
 	}
 	interruptedAppend := seg == r.list[len(r.list)-1] && errors.Is(reason, record.ErrIncomplete)
-	unacknowledged := interruptedAppend || s.lastRun.allSynced
+	// Without a reboot, the page cache has kept all writes, so this is a bad block and not a torn tail.
+	rebooted := s.lastRun.bootID == "" || s.lastRun.bootID != s.o.BootID
+	unacknowledged := interruptedAppend || s.lastRun.allSynced && (rebooted || replaced)
 	if unacknowledged && !r.syncedPastEnd() {
 		return nil
 	}

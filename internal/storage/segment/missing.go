@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"path"
 
 	"go.uber.org/zap"
@@ -79,7 +80,7 @@ func (s *Store) findLoss(m *checkpointEntry) (string, error) {
 	dir := path.Join(s.o.Dir, m.tp.String())
 	for base, next := range m.syncedSegments(s.o.FS, dir) {
 		name := path.Join(m.tp.String(), baseName(base)+logSuffix)
-		end, err := readSegmentEnd(s.o.FS, path.Join(s.o.Dir, name), base)
+		end, err := readSegmentEnd(s.o.FS, path.Join(s.o.Dir, name), base, math.MaxInt64)
 		switch {
 		case isNotExist(err) && !vfs.Exists(s.o.FS, dir):
 			return m.tp.String() + " is missing", nil
@@ -95,7 +96,8 @@ func (s *Store) findLoss(m *checkpointEntry) (string, error) {
 }
 
 // readSegmentEnd returns the offset after the last batch of a segment file that has a valid header.
-func readSegmentEnd(fsys vfs.FS, name string, base int64) (int64, error) {
+// From the offset verifyFrom on, its checksum must be valid too.
+func readSegmentEnd(fsys vfs.FS, name string, base, verifyFrom int64) (int64, error) {
 	file, err := fsys.Open(name)
 	if err != nil {
 		return 0, err
@@ -110,6 +112,9 @@ func readSegmentEnd(fsys vfs.FS, name string, base int64) (int64, error) {
 	end := base
 	for pos := int64(0); ; {
 		b, err := w.header(pos)
+		if err == nil && b.BaseOffset() >= verifyFrom {
+			b, err = w.batch(b, pos)
+		}
 		if errors.Is(err, errUnreadable) {
 			return 0, err
 		}

@@ -119,9 +119,7 @@ func (s *Store) markClean() (bool, error) {
 
 // recoveryFailed reports whether the log's offsets are unknown because it could not be loaded.
 func (l *Log) recoveryFailed() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state == nil && l.lastError != "" && !l.offsetsKnown.Load()
+	return l.loadFailed.Load() != nil && !l.offsetsKnown.Load()
 }
 
 // shutdown syncs the log and takes it offline.

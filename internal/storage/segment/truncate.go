@@ -31,15 +31,13 @@ func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 		return fmt.Errorf("%s is corrupt at byte %d, offset %d: %w (%s)",
 			seg.logPath, pos, r.end, reason, r.l.store.restoreAdvice(r.l.tp))
 	}
+	lost := sizeOf(r.list[i:]) - pos
+	replaced := r.walReplaces(lost)
 	// The truncation removes the evidence, and a crash may follow it.
-	if err := r.noteLostWrites(seg, reason); err != nil {
+	if err := r.noteLostWrites(seg, reason, replaced); err != nil {
 		return err
 	}
-	lost := seg.size.Load() - pos
-	for _, s := range r.list[i+1:] {
-		lost += s.size.Load()
-	}
-	if r.walReplaces(lost) {
+	if replaced {
 		if err := r.removeSegments(i+1, false); err != nil {
 			return err
 		}

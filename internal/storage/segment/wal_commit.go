@@ -39,6 +39,7 @@ type groupCommit struct {
 	store    *Store
 	wal      *wal.Writer // nil if there is none
 	isFast   atomic.Bool // see maxInlineTime
+	tails    tails
 	warnings limit.LogLimiter
 
 	// These belong to the goroutine that has set writing.
@@ -182,11 +183,12 @@ func (g *groupCommit) takeTurn() *Log {
 // add begins the commit of a log, and copies its batches into the group. If that fails, the log
 // takes its own sync.
 func (g *groupCommit) add(l *Log) {
-	from, to := l.commit.begin(l)
+	from, to, t := l.commit.begin(l)
+	defer g.tails.put(t)
 	switch {
 	case from.end >= to.end: // the log has been synced meanwhile
 		l.commit.finish(l, nil)
-	case l.failed.Load() == nil && l.mayUseWAL(from, to) && l.copyTo(&g.group, from, to):
+	case l.failed.Load() == nil && l.mayUseWAL(from, to) && l.copyTo(&g.group, from, to, t):
 		g.commits = append(g.commits, copiedCommit{l, to})
 	default:
 		g.store.spawn(l.commitAlone)
@@ -195,32 +197,44 @@ func (g *groupCommit) add(l *Log) {
 
 // copyTo adds the batches of a range to the group, with an entry for each segment. It reports whether it
 // has added all of them.
-func (l *Log) copyTo(group *wal.Group, from, to position) bool {
+func (l *Log) copyTo(group *wal.Group, from, to position, t *tail) bool {
 	list := l.segments()
-	first := lastBaseUpTo(list, from.end)
-	if first < 0 || list[first].base != from.end && list[first] != from.seg {
+	first, last := lastBaseUpTo(list, from.end), lastBaseUpTo(list, to.seg.base)
+	if first < 0 || last < first || list[last] != to.seg {
 		return false
 	}
-	left := int64(maxCopyBytes)
-	for _, seg := range list[first:] {
-		e := wal.Entry{TopicPartition: l.tp, ID: l.id, Base: seg.base, Next: to.end, StartsSegment: seg.base >= from.end}
-		start, end := int64(0), to.size
-		if !e.StartsSegment {
-			start, e.Base = from.size, from.end
-		}
-		if seg != to.seg { // it is sealed
-			end, e.Next = seg.size.Load(), seg.next.Load()
-		}
-		e.Size = int(end - start)
-		left -= end - start
-		if left < 0 || group.Add(walLog{l}, e, func(batches []byte) error { return seg.readAt(batches, start) }) != nil {
+	start := int64(0)
+	if list[first].base != from.end {
+		if list[first] != from.seg {
 			return false
 		}
-		if seg == to.seg {
-			return true
-		}
+		start = from.size
 	}
-	return false
+	size := sizeOf(list[first:last]) + to.size - start
+	if size > maxCopyBytes {
+		return false
+	}
+	inMemory := t.last(size)
+	for _, seg := range list[first : last+1] {
+		e := wal.Entry{TopicPartition: l.tp, ID: l.id, Base: max(seg.base, from.end), StartsSegment: start == 0}
+		if seg == to.seg {
+			e.Next, e.Size = to.end, int(to.size-start)
+		} else { // it is sealed
+			e.Next, e.Size = seg.next.Load(), int(seg.size.Load()-start)
+		}
+		err := group.Add(walLog{l}, e, func(batches []byte) error {
+			if inMemory == nil {
+				return seg.readAt(batches, start)
+			}
+			inMemory = inMemory[copy(batches, inMemory):]
+			return nil
+		})
+		if err != nil {
+			return false
+		}
+		start = 0
+	}
+	return true
 }
 
 func (s *segment) readAt(p []byte, pos int64) error {
@@ -262,7 +276,7 @@ func (g *groupCommit) commit() {
 	}
 	for _, c := range g.commits {
 		l := c.log
-		l.commit.advance(c.to)
+		l.commit.advance(l, c.to)
 		l.backlog.Remove(c.to.end)
 		if l.mu.TryLock() {
 			l.publishAndUnlock()

@@ -95,7 +95,7 @@ func commitAll(t *testing.T, logs []*Log, value string) {
 	}
 }
 
-// hookFS calls its hook before each write and sync of a file. Unlike a hook of vfs.Crash, it may wait.
+// hookFS calls its hook before each read, write and sync of a file. Unlike a hook of vfs.Crash, it may wait.
 type hookFS struct {
 	vfs.FS
 	hook atomic.Pointer[func(op, name string)]
@@ -123,6 +123,11 @@ func (f hookFile) call(op string) {
 func (f hookFile) WriteAt(p []byte, pos int64) (int, error) {
 	f.call("write")
 	return f.File.WriteAt(p, pos)
+}
+
+func (f hookFile) ReadAt(p []byte, pos int64) (int, error) {
+	f.call("read")
+	return f.File.ReadAt(p, pos)
 }
 
 func (f hookFile) Sync() error {
@@ -250,7 +255,8 @@ func TestLightTenantIsInTheNextGroup(t *testing.T) {
 	})
 }
 
-// These wait with real time, because a goroutine that waits for a mutex stops the virtual clock.
+// One batch of the first log is in a group when a later write blocks, and one is queued. As on XFS, reads of that
+// file then block too. The test uses real time, because a goroutine that waits for a mutex stops the virtual clock.
 func TestBlockedWriteDelaysNoOtherLog(t *testing.T) {
 	fsys := &hookFS{FS: vfs.Memory()}
 	s := openStore(t, testOptions(fsys, "/data"))
@@ -263,13 +269,17 @@ func TestBlockedWriteDelaysNoOtherLog(t *testing.T) {
 		case op == "sync" && strings.HasSuffix(name, ".wal"):
 			enterFlush()
 			<-blocked
-		case op == "write" && strings.Contains(name, "orders-0") && writes.Add(1) == 2:
+		case !strings.Contains(name, "orders-0"):
+		case op == "write" && writes.Add(1) == 3:
 			close(blocked)
+			<-resume
+		case op == "read" && writes.Load() == 3:
 			<-resume
 		}
 	})
 	appendBatch(t, logs[0], batch(1, 0, "in the first group"))
 	<-inFlush
+	appendBatch(t, logs[0], batch(1, 0, "queued"))
 	var wg sync.WaitGroup
 	wg.Go(func() { commitAll(t, logs[:1], "blocked") })
 	<-blocked
@@ -281,6 +291,27 @@ func TestBlockedWriteDelaysNoOtherLog(t *testing.T) {
 	close(resume)
 	wg.Wait()
 	stop(t, s)
+}
+
+func TestTailsStayWithinTheirMemoryWhileTheDiskHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		fsys := &hookFS{FS: c}
+		s := openStore(t, testOptions(fsys, "/data"))
+		logs := openTopicOf(t, s, limitedLedger(), "orders", 100, alwaysConfig())
+		fsys.set(slowSyncs(time.Minute))
+		for range 3 {
+			appendToAll(t, logs, strings.Repeat("x", 20_000))
+		}
+		if got := s.groups.tails.bytes.Load(); got == 0 || got > maxTailBytes+2*maxCopyBytes {
+			t.Errorf("the tails have %d bytes, want up to %d", got, maxTailBytes)
+		}
+		commitAll(t, logs, "last")
+		if got, ends := s.groups.tails.bytes.Load(), endsAfterPowerCut(t, c, 100); got != 0 || slices.Min(ends) != 4 {
+			t.Errorf("got %d bytes of tails and the ends %v, want none and 4", got, ends)
+		}
+		s.work.Wait()
+	})
 }
 
 func TestFailedWALAcknowledgesOnlyWhatTheLogsSync(t *testing.T) {

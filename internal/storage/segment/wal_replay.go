@@ -3,12 +3,14 @@ package segment
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"path"
 	"slices"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/segment/wal"
 	"kaasd/internal/storage/vfs"
 )
@@ -125,32 +127,50 @@ func (s *Store) withReplayedDirs(names []string) []string {
 		_, exists := slices.BinarySearch(names, tp.String())
 		l := s.logs[tp]
 		// The directory of a synced log was durable. It has been deleted, or is reported as lost.
-		synced := c.List[0].Base > 0 || l != nil && l.id == c.ID && l.checkpointed.recoveryPoint > 0
-		if !exists && !synced {
+		checkpointed := l != nil && l.id == c.ID && l.checkpointed.recoveryPoint > 0
+		hasGap := s.replay.Damage == "" && endOfRun(c.List, 0) < c.List[len(c.List)-1].Next
+		if !exists && !checkpointed && !hasGap && c.List[0].Base == 0 {
 			all = append(all, tp.String())
 		}
 	}
 	return all
 }
 
-// claimCopies gives the log its copies in the WAL, unless they are of a deleted topic. hasID says that
-// its directory has a topic ID. The caller holds mu.
+// claimCopies gives the log its copies in the WAL, unless they are of a deleted topic. It gets the results of
+// readTopicID. If it fails, the copies must wait for the next startup. The caller holds mu.
 //
 // A directory is created only after the earlier deletions are durable (ensureDir), so one with
 // another ID is newer than the copies. One without an ID has never been synced, and the WAL has
 // all that was acknowledged in it.
-func (l *Log) claimCopies(hasID bool) {
+func (l *Log) claimCopies(hasID bool, readErr error) error {
 	if l.store.replay == nil || l.store.replay.Logs[l.tp] == nil {
-		return
+		return nil
 	}
 	c := l.store.replay.Logs[l.tp]
-	if c.ID != l.id && !hasID && c.List[0].Base == 0 {
+	switch {
+	case c.ID == l.id:
+	case readErr != nil:
+		l.setID(kafka.TopicID{}) // the checkpoint's may be that of a deleted topic
+		l.checkpointed, l.copies = nil, c.List
+		return readErr
+	case !hasID && c.List[0].Base == 0:
 		l.setID(c.ID)
 		l.checkpointed = nil
+	default:
+		return nil
 	}
-	if c.ID == l.id {
-		l.copies = c.List
+	l.copies = c.List
+	return nil
+}
+
+// endOfRun returns the offset up to which copies continue each other from the offset end.
+func endOfRun(copies []wal.Copy, end int64) int64 {
+	for _, c := range copies {
+		if c.Base <= end {
+			end = max(end, c.Next)
+		}
 	}
+	return end
 }
 
 func (l *Log) hasCopiesAfter(offset int64) bool {
@@ -175,12 +195,40 @@ func (r *recovery) continuing() []wal.Copy {
 func (r *recovery) walReplaces(bytes int64) bool {
 	end := r.end
 	for _, c := range r.continuing() {
-		if c.Base <= end && c.Next > end {
-			end = c.Next
-			bytes -= int64(c.Size())
+		if c.Base > end || c.Next <= end {
+			continue
+		}
+		data := make([]byte, c.Size())
+		if c.Read(data) != nil {
+			return false
+		}
+		for b := range batchesFrom(data, end) {
+			end = b.NextOffset()
+			bytes -= b.Size()
 		}
 	}
 	return end > r.end && bytes <= 0
+}
+
+// batchesFrom yields those batches of a copy that continue a log at the offset end, up to the first
+// that is invalid.
+func batchesFrom(data []byte, end int64) iter.Seq[record.Batch] {
+	return func(yield func(record.Batch) bool) {
+		for {
+			b, rest, err := record.Next(data)
+			if err != nil {
+				return
+			}
+			data = rest
+			if b.NextOffset() <= end {
+				continue
+			}
+			if b.BaseOffset() != end || b.Check() != nil || !yield(b) {
+				return
+			}
+			end = b.NextOffset()
+		}
+	}
 }
 
 // replay appends the copies that continue the log.
@@ -191,13 +239,13 @@ func (r *recovery) replay() error {
 	if err := r.l.ensureDir(r.st); err != nil {
 		return err
 	}
+	if r.l.loadFailed.Load() != nil { // that attempt may have created the directory
+		r.st.parentDirty, r.st.dirDirty = true, true
+	}
 	var data []byte
 	for _, c := range r.continuing() {
-		if c.Next <= r.end {
+		if c.Next <= r.end || c.Base > r.end { // after a gap, the copies of a later run may continue the log
 			continue
-		}
-		if c.Base > r.end {
-			return nil
 		}
 		data = slices.Grow(data[:0], c.Size())[:c.Size()]
 		if err := c.Read(data); err != nil {
@@ -221,20 +269,9 @@ func (r *recovery) checkReplayed() error {
 	return r.l.store.updateProperties((*properties).markLost)
 }
 
-// appendCopy appends those batches of a copy that the log lacks, up to the first that is invalid.
+// appendCopy appends those batches of a copy that the log lacks.
 func (r *recovery) appendCopy(c wal.Copy, data []byte) error {
-	for len(data) > 0 {
-		b := record.Batch(data)
-		if len(b) < record.HeaderSize || b.Size() < record.HeaderSize || b.Size() > int64(len(b)) {
-			return nil
-		}
-		b, data = b[:b.Size()], data[b.Size():]
-		if b.NextOffset() <= r.end {
-			continue
-		}
-		if b.BaseOffset() != r.end || b.Check() != nil {
-			return nil
-		}
+	for b := range batchesFrom(data, r.end) {
 		seg, err := r.segmentForCopy(c.StartsSegment && c.Base == r.end)
 		if err != nil {
 			return err
@@ -281,54 +318,4 @@ func (l *Log) syncRecovered() {
 		defer l.mu.Unlock()
 		l.copies = nil
 	}
-}
-
-// ErrNotReplayed reports a directory whose logs lack records that only its write-ahead log has.
-var ErrNotReplayed = errors.New("has records that are only in its write-ahead log")
-
-// CheckReplayed fails with ErrNotReplayed if a reader of the logs alone would miss acknowledged records. The
-// directory must not be in use.
-func CheckReplayed(fsys vfs.FS, dir string) error {
-	names, p, err := inspectDir(fsys, dir)
-	if err != nil || !p.hasWAL || slices.Contains(names, cleanFile) {
-		return err
-	}
-	contents, err := wal.Read(fsys, walDir(dir), p.walEpoch)
-	if err != nil {
-		return fmt.Errorf("read the write-ahead log of %s: %w", dir, err)
-	}
-	defer contents.Close()
-	for tp, c := range contents.Logs {
-		if !holdsCopies(fsys, path.Join(dir, tp.String()), c) {
-			return fmt.Errorf("data directory %s %w, such as those of %s (start the broker once, and stop it with SIGTERM)",
-				dir, ErrNotReplayed, tp)
-		}
-	}
-	return nil
-}
-
-// holdsCopies reports whether a partition's directory reaches the end of its copies, or has a later topic.
-func holdsCopies(fsys vfs.FS, dir string, c *wal.Copies) bool {
-	id, _ := readMetadata(fsys, dir)
-	if id != c.ID {
-		return !id.IsZero()
-	}
-	names, _ := fsys.ReadDir(dir)
-	end := int64(-1)
-	for _, name := range slices.Backward(names) {
-		base, ok := parseBase(name, logSuffix)
-		if !ok {
-			continue
-		}
-		next, err := readSegmentEnd(fsys, path.Join(dir, name), base)
-		lastIsShort := end < 0 && next < c.List[len(c.List)-1].Next
-		if err != nil || lastIsShort || next < end {
-			return false
-		}
-		end = base
-		if base <= c.List[0].Base {
-			break
-		}
-	}
-	return end >= 0
 }

@@ -25,6 +25,7 @@ import (
 func alwaysOptions(fsys vfs.FS) Options {
 	o := testOptions(fsys, "/data")
 	o.FlushAlways = true
+	o.BootID = "" // any crash may be a power failure
 	return o
 }
 
@@ -346,14 +347,14 @@ func TestCopiesBeyondALostBatchAreReported(t *testing.T) {
 }
 
 func TestCopiesStayUntilTheirLogCanTakeThem(t *testing.T) {
-	for call, cause := range map[string]error{"write orders-0/": vfs.ErrFull, "sync orders-0/": errInjected} {
+	for call, cause := range map[string]error{"write orders-0/": vfs.ErrFull, "write orders-0/0": vfs.ErrDescriptors, "sync orders-0/": errInjected} {
 		c := killedWithCopies(t).AfterPowerCut(0)
 		for range 2 {
 			failCalls(c, call, cause)
 			s := openStore(t, alwaysOptions(c))
 			logs := openTopicOf(t, s, limitedLedger(), "orders", 2, alwaysConfig())
-			if logs[0].ready() == nil {
-				t.Errorf("%s fails: the log is served without its copies", call)
+			if logs[0].ready() == nil || !errors.Is(s.CheckReplayed(), ErrNotReplayed) {
+				t.Errorf("%s fails: the log can be served or backed up without its copies", call)
 			}
 			commitAll(t, logs[1:], "later")
 			s.syncAll()
@@ -394,6 +395,16 @@ func TestReadersRefuseRecordsThatOnlyTheWALHas(t *testing.T) {
 	if records, err := verify(c.AfterKill()); records != 8 || err != nil {
 		t.Errorf("after a kill: got %d records and %v, want 8", records, err)
 	}
+	torn := c.AfterKill()
+	edit(t, torn, firstSegment, func(b []byte) []byte { b[len(b)-1] ^= 1; return b })
+	if _, err := verify(torn); !errors.Is(err, ErrNotReplayed) {
+		t.Errorf("with a torn batch: got %v, want %v", err, ErrNotReplayed)
+	}
+	damaged := c.AfterKill()
+	edit(t, damaged, firstWALFile, func(b []byte) []byte { b[5] ^= 1; return b })
+	if _, err := verify(damaged); err == nil || !strings.Contains(err.Error(), "is damaged") {
+		t.Errorf("with a damaged WAL: got %v", err)
+	}
 	c = c.AfterPowerCut(0)
 	if _, err := verify(c); !errors.Is(err, ErrNotReplayed) || !strings.Contains(err.Error(), "start the broker once") {
 		t.Errorf("after a power cut: got %v, want %v", err, ErrNotReplayed)
@@ -431,11 +442,12 @@ func TestLostCopiesDoNotFollowLaterRecords(t *testing.T) {
 	failCalls(c, "write orders-1/", vfs.ErrFull)
 	s := openStore(t, alwaysOptions(c))
 	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "later")
-	s.syncAll()
 	killIdle(s)
-	s = openStore(t, alwaysOptions(c.AfterKill()))
-	if diff := cmp.Diff([]string{"first", "second", "later"}, values(t, openLog(t, s, alwaysConfig()), 0)); diff != "" {
-		t.Error(diff)
+	for _, after := range []*vfs.Crash{c.AfterKill(), c.AfterPowerCut(0)} {
+		s = openStore(t, alwaysOptions(after))
+		if diff := cmp.Diff([]string{"first", "second", "later"}, values(t, openLog(t, s, alwaysConfig()), 0)); diff != "" {
+			t.Error(diff)
+		}
 	}
 }
 
@@ -473,5 +485,81 @@ func TestSnapshotOfAnInternalLogDoesNotDependOnTheWAL(t *testing.T) {
 	must(t, err)
 	if diff := cmp.Diff([]string{"snapshot"}, values(t, l, 1)); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestCopiesStayIfTheTopicIDIsUnreadable(t *testing.T) {
+	const name = "/data/orders-0/" + metadataFile
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, openSynced(t, s, 1, alwaysConfig()), "second")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	must(t, vfs.WriteFile(c, name, []byte("garbage")))
+	terminate(openStore(t, alwaysOptions(c)))
+	must(t, vfs.WriteFile(c, name, encodeMetadata(ordersID)))
+	if got := values(t, openLog(t, openStore(t, alwaysOptions(c)), alwaysConfig()), 0); !slices.Equal(got, allFour[:2]) {
+		t.Errorf("got %q, want %q", got, allFour[:2])
+	}
+}
+
+func TestReplayBringsBackNoPartOfADeletedTopic(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	logs := openTopicOf(t, s, limitedLedger(), "orders", 1, alwaysConfig())
+	for _, value := range []string{"copied", strings.Repeat("x", maxCopyBytes), "copied"} {
+		commitAll(t, logs, value)
+	}
+	must(t, s.Delete(orders, ordersID))
+	killIdle(s)
+	if got := openStore(t, alwaysOptions(c.AfterKill())).Partitions(); len(got) > 0 {
+		t.Errorf("got %v, want no log", got)
+	}
+}
+
+func TestRepeatedReplaySyncsTheDirectoryThatItHasCreated(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "first")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	failCalls(c, "write orders-0/0", vfs.ErrFull)
+	s = openStore(t, alwaysOptions(c))
+	c.Fail(nil)
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, strings.Repeat("x", maxCopyBytes))
+	if got := endsAfterPowerCut(t, c, 1); got[0] != 2 {
+		t.Errorf("got the end offset %d, want 2", got)
+	}
+}
+
+func TestCopiesFollowDamageInSyncedBatches(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	logs := openSynced(t, s, 1, alwaysConfig())
+	commitAll(t, logs, "second")
+	must(t, s.checkpoint())
+	commitAll(t, logs, "third")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	edit(t, c, firstSegment, func(b []byte) []byte { clear(b[:30]); return b })
+	s = openStore(t, alwaysOptions(c))
+	got := maps.Collect(valuesAt(t, openLog(t, s, alwaysConfig()), 0))
+	if diff := cmp.Diff(map[int64]string{1: "second", 2: "third"}, got); diff != "" || !lossesOf(s).damage {
+		t.Errorf("got the losses %+v, and the records: %s", lossesOf(s), diff)
+	}
+}
+
+func TestBadBlockAfterAKillIsALoss(t *testing.T) {
+	for boot, want := range map[string]bool{"first": true, "second": false} {
+		o := alwaysOptions(vfs.NewCrash("/data"))
+		o.BootID = "first"
+		s := openStore(t, o)
+		commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, strings.Repeat("x", maxCopyBytes))
+		killIdle(s)
+		edit(t, o.FS, firstSegment, func(b []byte) []byte { b[100] ^= 1; return b })
+		o.BootID = boot
+		if got := lossesOf(openStore(t, o)).unsynced; got != want {
+			t.Errorf("in the %s boot: got a loss = %t, want %t", boot, got, want)
+		}
 	}
 }
