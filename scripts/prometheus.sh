@@ -7,6 +7,7 @@ check() { local name=$1; shift; if "$@" >"$work/out" 2>&1; then pass "$name"; el
 check "rules are valid" promtool check rules "$root/deploy/prometheus/kaasd-rules.yaml" "$root/deploy/prometheus/kaasd-team-rules.yaml"
 check "rules fire when they should" promtool test rules "$root"/deploy/prometheus/*-test.yaml
 check "scrape configuration is valid" promtool check config "$root/deploy/prometheus/prometheus.yaml"
+check "so is the one with a password" promtool check config --syntax-only "$root/deploy/prometheus/prometheus-teams.yaml"
 
 lint() { promtool check metrics <"$work/metrics"; }
 scrape() { curl -s "http://$http/metrics" >"$work/metrics"; }

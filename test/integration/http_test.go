@@ -59,6 +59,26 @@ func TestHTTPRoutes(t *testing.T) {
 	}
 }
 
+func TestHTTPOnLoopbackRejectsTheNameOfAWebSite(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, func(c *broker.Config) { c.Listeners[0].Host = "kafka.example" })
+	for host, want := range map[string]int{"localhost:9404": 200, "kafka.example:9404": 200, "pages.example:9404": 403} {
+		req, err := http.NewRequest(http.MethodGet, "http://"+b.HTTP+"/v1/users", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Host = host
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("Host %s: got %s, want %d", host, resp.Status, want)
+		}
+	}
+}
+
 func TestStatusEndpoint(t *testing.T) {
 	t.Parallel()
 	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":1234`))

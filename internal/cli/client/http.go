@@ -174,7 +174,8 @@ func (h *HTTP) statusError(path string, resp Response) error {
 	case http.StatusBadRequest:
 		return exit.Usagef("%s", resp.Summary())
 	case http.StatusUnauthorized, http.StatusTooManyRequests:
-		return exit.Errorf(exit.Rejected, "%s rejected the request: %s (check --http-user and --http-password-file)", h.URL, resp.Summary())
+		return exit.Errorf(exit.Rejected, "%s rejected the request: %s (check --http-user and --http-password-file; "+
+			"kaasd init generates the user kaasd and the file http-password)", h.URL, resp.Summary())
 	case http.StatusForbidden:
 		return exit.Errorf(exit.Rejected, "%s rejected the request: %s", h.URL, resp.Summary())
 	case http.StatusNotFound:

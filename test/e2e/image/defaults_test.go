@@ -51,6 +51,18 @@ func testCredentialsMountedAlone(t *testing.T) {
 	}
 }
 
+func testWebConfigMountedAlone(t *testing.T) {
+	file := t.TempDir() + "/web.yml"
+	write(t, file, "")
+	_, log := serve(t, "-v", file+":/etc/kaasd/web.yml", "-e", "KAASD_HTTP_CONFIG_FILE=/etc/kaasd/web.yml")
+	expect(t, log, "kaasd ready")
+	harness.Must(t, os.Remove(file))
+	if code := run(t, "timeout", "60", "podman", "wait", "plain"); code != "1" {
+		t.Errorf("got the exit code %s, want 1", code)
+	}
+	expect(t, run(t, "podman", "logs", "plain"), "kaasd: /etc/kaasd/web.yml is mounted alone")
+}
+
 func testInit(t *testing.T) {
 	dir := openDir(t)
 	volume := dir + ":/var/lib/kaasd"

@@ -22,6 +22,7 @@ func TestImages(t *testing.T) {
 	t.Run("plain/volumes", testVolumes)
 	t.Run("plain/own file", testOwnFile)
 	t.Run("plain/credentials mounted alone", testCredentialsMountedAlone)
+	t.Run("plain/web config mounted alone", testWebConfigMountedAlone)
 	t.Run("plain/init", testInit)
 	t.Run("plain/rootless", testRootless)
 	t.Run("compose", testCompose)

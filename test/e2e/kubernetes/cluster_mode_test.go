@@ -42,7 +42,7 @@ func (c *cluster) testClusterMode(t *testing.T) {
 	kaasd("topic", "create", "orders", "--partitions", "2", "--bootstrap-server", first.addresses["client"])
 	kaasd("perf", "produce", "--topic", "orders", "--bytes", "1MiB", "--bootstrap-server", second.addresses["client"])
 	harness.Eventually(t, func() error {
-		out := kaasd("cluster", "status", "--http", "http://"+second.addresses["http"])
+		out := second.exec("cluster", "status")
 		if !regexp.MustCompile(`\n0 +live,controller +1 .*\n1 +live +1 `).MatchString(out) {
 			return fmt.Errorf("want brokers 0 and 1 with a partition each, got:\n%s", out)
 		}
