@@ -103,7 +103,10 @@ func (p *pod) launch() {
 		}
 	}
 	for _, arg := range container.Args {
-		cmd.Args = append(cmd.Args, strings.NewReplacer(replacements...).Replace(arg))
+		if !strings.HasPrefix(arg, "--client-address=") { // kaasd-sync only writes it into client files
+			arg = strings.NewReplacer(replacements...).Replace(arg)
+		}
+		cmd.Args = append(cmd.Args, arg)
 	}
 	p.variables = cmd.Env
 	var err error
