@@ -83,7 +83,7 @@ $producer" "$(rules "$(as admin acls --list)")"
   as admin acls --remove --force --cluster --group '*' >/dev/null
   silent "$version: all rules are removed" as admin acls --list
   start_broker --credentials-file "$work/credentials.json"
-  denied "$version: a list without an authorizer" 'SecurityDisabledException' "$(as alice acls --list)"
+  denied "$version: a rule from a user, without a named authorizer" 'super.users' "$(as alice acls --add --allow-principal User:alice --operation All --cluster)"
 }
 
 scram() {

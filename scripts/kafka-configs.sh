@@ -14,6 +14,7 @@
 
 cat >"$work/credentials.json" <<'X'
 {"version":1,"users":[
+ {"username":"admin","authType":"plain","plainPassword":"admin-secret"},
  {"username":"alice","authType":"plain","plainPassword":"alice-secret"},
  {"username":"carol","authType":"plain","plainPassword":"carol-secret",
   "quotas":{"producerMaxByteRatePerBroker":4096,"consumerMaxByteRatePerBroker":8192}}]}
@@ -124,10 +125,11 @@ probe() {
   local limit=10000000 connections=4 version out
   single_node || connections=32 # requests wait for uploads, so the limit needs more in flight
   start_broker --credentials-file "$work/credentials.json"
-  configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
+  has "probe: alice cannot change her own quota" "$(configs_as alice --alter --user alice --add-config producer_byte_rate=1)" 'ClusterAuthorizationException'
+  configs_as admin --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
   [ "${PROBE_SECONDS:-}" = 0 ] || hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \
     --mechanism PLAIN --mode produce --topic probe --connections $connections --limit $limit
-  configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # each record exceeds the burst
+  configs_as admin --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # each record exceeds the burst
   for version in $kafka_versions; do
     out=$(tool $version producer-perf --topic probe --num-records 3 --record-size 1040000 --throughput -1 --print-metrics \
       --producer-props bootstrap.servers="$sasl" --producer.config "$(client alice)" 2>&1)

@@ -54,6 +54,8 @@ serve() {
     --tls-client-ca-file "$pki/ca.crt" --credentials-file "$work/credentials.json" --log-format json "$@"
 }
 serve
+# The audit log of a changed quota shows who a client is.
+"$kaasd" acl add --bootstrap-server "$plain" --user '*' --cluster --operation all >/dev/null || fail "kaasd acl add"
 
 # properties NAME LINES...: client properties, whose path is printed.
 properties() { printf '%s\n' "${@:2}" >"$work/$1.properties" && echo "$work/$1.properties"; }

@@ -45,6 +45,13 @@
 //	the resource has any other ACL                 denied
 //	the resource has no ACL                        allow.everyone.if.no.acl.found
 //
+// A broker with logins but no named authorizer has the first four rows, and then these:
+//
+//	a member of a tenant with access=acl           denied
+//	a change of the cluster; a user or a token     denied
+//	the resource has an ALLOW rule for others      denied
+//	anything else                                  allowed
+//
 // The ACLs of a resource are those for its name, for "*" and for each prefix of its
 // name. Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and allowing
 // ALTER_CONFIGS implies DESCRIBE_CONFIGS. A DENY implies nothing. Hosts are compared as

@@ -12,7 +12,7 @@ import (
 
 // At returns an authorizer that always decides by m, and by the current ACLs of the file.
 func (s *Standard) At(m Metadata) *Standard {
-	fixed := &Standard{super: s.super, allowIfNoACL: s.allowIfNoACL, metadata: func() Metadata { return m }}
+	fixed := &Standard{super: s.super, allowIfNoACL: s.allowIfNoACL, isDefault: s.isDefault, metadata: func() Metadata { return m }}
 	fixed.UseFile(s.File())
 	return fixed
 }
@@ -41,7 +41,7 @@ func (s *Standard) Reach(p kafka.Principal, t kafka.ResourceType) (prefixes []st
 	m := s.metadata()
 	own := TenantOf(m, p)
 	isOpen := own == nil && s.allowIfNoACL
-	if isOpen || s.super[p] {
+	if isOpen || s.isDefault || s.super[p] {
 		return []string{""}
 	}
 	if own != nil && own.Prefix != "" {

@@ -24,7 +24,7 @@ func (b *Broker) applyFileACLs(file *credstore.Snapshot) {
 			b.tenantApplier.TenantsChanged() // a corrected rule can finish a pending entry
 		}
 	} else if len(file.ACLs) > 0 {
-		b.log.Warn("credentials: ACLs are not enforced, so every user may do everything (set authorizer.class.name=acl)",
+		b.log.Warn("credentials: ACLs are not enforced, because no listener has logins (add a SASL listener)",
 			zap.Int("count", len(file.ACLs)), zap.Stringer("first", file.ACLs[0]))
 	}
 }

@@ -63,7 +63,7 @@ func (c Broker) Describe(httpAddress string) (properties []*metadata.Property, v
 	if c.Access.Enabled {
 		authorizer = standardAuthorizer
 	}
-	add(metadata.Property{Name: "authorizer.class.name", Type: metadata.String, Doc: "Authorizer whose rules apply; empty if there is none."}, authorizer)
+	add(metadata.Property{Name: "authorizer.class.name", Type: metadata.String, Doc: "Authorizer whose rules apply; empty if none is named."}, authorizer)
 	add(metadata.Property{Name: "listener.security.protocol.map", Type: metadata.String, NoDefault: true, Doc: "Protocol of each listener."},
 		strings.ReplaceAll(joinListeners(c.Listeners, func(l server.Listener) string { return fmt.Sprint(l.Protocol) }), "://", ":"))
 	properties = append(properties, &metadata.Property{Name: "super.users", Type: metadata.Password, NoDefault: true, Doc: "Principals that bypass ACLs."})

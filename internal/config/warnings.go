@@ -22,10 +22,15 @@ import (
 // credentials file. It leaves errors in the file for the broker to report.
 func (c *Config) Warn(log *zap.Logger) {
 	c.WarnAboutSettings(log)
+	users := &credstore.Snapshot{}
 	if data, err := credstore.Read(c.CredentialsFile); err == nil {
-		if users, _, err := credstore.Parse(data); err == nil {
-			c.WarnAboutUsers(log, users)
+		if parsed, _, err := credstore.Parse(data); err == nil {
+			users = parsed
 		}
+	}
+	c.WarnAboutUsers(log, users)
+	for _, text := range c.lockouts(users) {
+		log.Warn(text)
 	}
 }
 
@@ -51,10 +56,7 @@ func (c *Config) accessWarnings() []string {
 	case c.CredentialsFile == "" && !c.hasStaticUsers() && !c.anyListener(c.usesOAuth):
 		all = append(all, "no credentials file: only SCRAM users created through the Kafka API can authenticate (set credentials.file)")
 	}
-	if !c.Access.Enabled {
-		all = append(all, "no authorizer: clients can change quotas, including their own (set authorizer.class.name=acl)")
-	}
-	return all
+	return append(all, c.anonymousAdminWarnings()...)
 }
 
 func (c *Config) hasStaticUsers() bool {
@@ -66,8 +68,8 @@ var commaSeparatedUsers = regexp.MustCompile(`,\s*User:`)
 
 func (c *Config) superUserWarnings() []string {
 	var all []string
-	if len(c.Access.SuperUsers) > 0 && !c.Access.Enabled {
-		all = append(all, "super.users has no effect without an authorizer (set authorizer.class.name=acl)")
+	if len(c.Access.SuperUsers) > 0 && !c.Access.Enabled && !c.HasLogins() {
+		all = append(all, "super.users has no effect, because no listener has logins (add a SASL listener)")
 	}
 	for _, principal := range c.Access.SuperUsers {
 		if commaSeparatedUsers.MatchString(principal) {

@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 )
 
 func scramUser(bits int) string {
@@ -35,14 +32,6 @@ func TestAuthenticationWarnings(t *testing.T) {
 
 		sasl + " --credentials-file=users KAFKA_LISTENER_NAME_SASL_SSL_SASL_ENABLED_MECHANISMS=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512": {"set ssl.client.auth"},
 	} {
-		core, logs := observer.New(zap.WarnLevel)
-		mustLoad(t, append(strings.Fields(flags), users, `empty> {"users":[]}`, "KAASD_AUTHORIZER_CLASS_NAME=acl")...).Warn(zap.New(core))
-		ok := logs.Len() == len(want)
-		for _, text := range want {
-			ok = ok && logs.FilterMessageSnippet(text).Len() == 1
-		}
-		if !ok {
-			t.Errorf("%s: got %v, want %q", flags, logs.AllUntimed(), want)
-		}
+		wantWarnings(t, append(strings.Fields(flags), users, `empty> {"users":[]}`, "KAASD_AUTHORIZER_CLASS_NAME=acl"), want...)
 	}
 }

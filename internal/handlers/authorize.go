@@ -81,7 +81,11 @@ func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {
 				c.principal(), op, r, t.Name, t.Prefix)
 		}
 	}
-	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
+	remedy := ""
+	if r.Type == kafka.ResourceCluster && auth.IsDefault(c.h.Authorizer) {
+		remedy = " (use a login in super.users, by default admin, or add this user to that setting)"
+	}
+	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s%s", c.principal(), op, r, remedy)
 }
 
 // logDenial logs each combination of principal, operation and resource at most once per

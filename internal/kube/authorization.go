@@ -43,7 +43,7 @@ func (p *planner) authorizationProblem(a authorization) *problem {
 	case a.err != nil:
 		return problemf(reasonInvalidSpec, "%v", a.err)
 	case a.present && !p.authorizer:
-		return problemf(reasonACLsNotEnforced, "the broker has no authorizer to enforce spec.authorization "+
+		return problemf(reasonACLsNotEnforced, "no authorizer is named, so the user would get more than spec.authorization allows "+
 			"(set authorizer.class.name=acl in the chart's config; without the chart, also pass --authorizer to kaasd-sync)")
 	}
 	return nil

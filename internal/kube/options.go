@@ -21,7 +21,7 @@ type Options struct {
 	Selector     string // label selector for the resources; empty selects all
 	Secret       string // name of the Secret that receives credentials.json
 	SecretPrefix string // precedes the username in the names of generated Secrets
-	Authorizer   bool   // the brokers enforce ACLs
+	Authorizer   bool   // the brokers deny what no ACL allows
 
 	ClientAddress  string // PROTOCOL://host:port,... for the client files in generated Secrets; empty omits them
 	ClientCASecret string // name of the Secret whose ca.crt, if it has one, those files trust

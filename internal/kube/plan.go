@@ -16,7 +16,7 @@ const maxDerivations = 48
 type planner struct {
 	credentialsSecret string
 	secretPrefix      string
-	authorizer        bool // the brokers enforce ACLs
+	authorizer        bool // the brokers deny what no ACL allows
 	maxSize           int
 	keys              map[keyInput]*scramKeys // those that the last plan used
 }

@@ -100,9 +100,9 @@ func (s *Service) checkTenantSettings(change stored.Change) error {
 		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyUsers),
 			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
 	}
-	if _, allowsAll := s.broker.Authorizer().(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
+	if !auth.IsNamed(s.broker.Authorizer()) && change.Next.NeedsAuthorizer() {
 		return stored.Invalid(stored.ConfigName(change.Name, change.Next.KeyForAuthorizer()),
-			"this needs an authorizer, because without one every client may do everything (set authorizer.class.name on all brokers)")
+			"this needs an authorizer, because without a named one every client could use the tenant's topics (set authorizer.class.name on all brokers)")
 	}
 	return nil
 }

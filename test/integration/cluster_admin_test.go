@@ -111,7 +111,7 @@ func TestClusterShowsChangesOnEveryBroker(t *testing.T) {
 
 func TestClusterRevokesSessionsOnEveryBroker(t *testing.T) {
 	t.Parallel()
-	c := brokertest.StartCluster(t, 2, withCredentials(t, credentials(t, alice)), withTokenKey("key"))
+	c := brokertest.StartCluster(t, 2, withCredentials(t, credentials(t, alice)), withTokenKey("key"), allowEveryone)
 	admin := dialAs(t, c.Broker(1).SASL, alice.name, alice.password)
 	_, err := kadm.NewClient(newClient(t, c.Broker(1).Plain)).AlterUserSCRAMs(t.Context(), nil,
 		[]kadm.UpsertSCRAM{{User: "carol", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "secret"}})

@@ -120,7 +120,7 @@ func TestLargeBatchesDoNotStarve(t *testing.T) {
 func TestAlterationsAreLogged(t *testing.T) {
 	t.Parallel()
 	core, lines := observer.New(zapcore.InfoLevel)
-	b := brokertest.StartLogged(t, zap.New(core), withCredentials(t, credentials(t, alice)))
+	b := brokertest.StartLogged(t, zap.New(core), withCredentials(t, credentials(t, alice)), allowEveryone)
 	p := dialAs(t, b.SASL, "alice", "a-secret")
 	p.alter("bob", set(kafka.ProducerByteRate, 1000))
 	p.alter("bob", set(kafka.ProducerByteRate, 2000), set(kafka.RequestPercentage, 12.5))

@@ -107,3 +107,6 @@ func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string)
 }
 
 func noRebalanceDelay(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }
+
+// allowEveryone makes every login an administrator.
+func allowEveryone(c *broker.Config) { c.Access.Enabled, c.Access.AllowEveryoneIfNoACL = true, true }

@@ -67,7 +67,7 @@ type clientCertCase struct {
 func (s *clientCertCase) run(t *testing.T, n *testPKI) {
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required },
-		withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"alice"}]}`))
+		allowEveryone, withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"alice"}]}`))
 	config := n.client()
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &s.cert, nil }
 	got := "rejected"

@@ -225,7 +225,7 @@ func TestClientCertificates(t *testing.T) {
 	for _, mode := range []certificate.ClientAuth{certificate.None, certificate.Requested, certificate.Required} {
 		t.Run(string(mode), func(t *testing.T) {
 			core, lines := observer.New(zapcore.InfoLevel)
-			b := brokertest.StartLogged(t, zap.New(core), pki.listeners, func(c *broker.Config) { c.TLS.ClientAuth = mode })
+			b := brokertest.StartLogged(t, zap.New(core), pki.listeners, allowEveryone, func(c *broker.Config) { c.TLS.ClientAuth = mode })
 			for _, client := range clients {
 				for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 					config := client.config.Clone()
@@ -254,7 +254,7 @@ func TestPrincipalMapping(t *testing.T) {
 	}
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), pki.listeners, func(c *broker.Config) { c.TLS.ClientAuth, c.TLS.Names = certificate.Required, rules },
-		withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"robot-7"}]}`))
+		allowEveryone, withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"robot-7"}]}`))
 	for subject, want := range map[string]string{"bob dev": "User:BOB", "robot-1": "User:robot-1", "robot-7": "User:carol", "nobody": "rejected"} {
 		cn, ou, ok := strings.Cut(subject, " ")
 		name := pkix.Name{CommonName: cn}

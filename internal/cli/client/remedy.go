@@ -89,6 +89,8 @@ func clusterRemedy(message string) string {
 	switch {
 	case strings.Contains(message, " is in a namespace"):
 		return "" // no ACL helps
+	case strings.Contains(message, "super.users"):
+		return ""
 	case strings.Contains(message, " has no permission for "):
 		return "add an ACL or use a super user; a tenant's admin manages only its own members and names, not its limits"
 	case strings.Contains(message, "tenant"):

@@ -128,13 +128,13 @@ func (e *environment) command(br *broker, w workload) *exec.Cmd {
 	if w.secure {
 		br.secureAddress = harness.FreeAddress()
 		listeners += ",SASL_SSL://" + br.secureAddress
-		args = append(args, "--tls-cert-file", e.keyStore, "--tls-key-file", e.keyStore)
+		args = append(args, "--tls-cert-file", e.keyStore, "--tls-key-file", e.keyStore, "--super-users", superUsers)
 	}
 	if w.quotas {
 		args = append(args, "--quota-model", "kafka", "--quota-policy-file", e.policyFile)
 	}
 	if w.authorizer {
-		args = append(args, "--quota-model", "kafka", "--authorizer-class-name", "acl", "--super-users", superUsers)
+		args = append(args, "--quota-model", "kafka", "--authorizer-class-name", "acl")
 	}
 	return harness.Command(e.binaries[br.name], append(args, "--listeners", listeners)...)
 }

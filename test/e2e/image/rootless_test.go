@@ -53,7 +53,7 @@ func testRootless(t *testing.T) {
 	write(t, home+"/.config/containers/storage.conf", "[storage]\ndriver = 'vfs'\n")
 	write(t, home+"/bin/docker", "#!/bin/sh\nexec podman \"$@\"\n")
 	write(t, home+"/bin/make", "#!/bin/sh\n")
-	write(t, home+"/bin/kafka-configs.sh", "#!/bin/sh\ngrep -q alice users/alice.properties\n") // the user can read the login
+	write(t, home+"/bin/kafka-configs.sh", "#!/bin/sh\ngrep -q admin users/admin.properties\n") // the user can read the login
 
 	readme := harness.ShellSection(t, "README.md", "Throttle a client with Kafka's tools")
 	start := regexp.MustCompile(`(?s)docker run .*?kaasd:latest\n`)

@@ -28,6 +28,7 @@ listener.name.plaintext.oauthbearer.sasl.oauthbearer.jwks.endpoint.url=%[1]s/jwk
 sasl.oauthbearer.expected.issuer=%[1]s
 sasl.oauthbearer.expected.audience=kafka
 delegation.token.secret.key=secret-key
+super.users=User:alice
 `
 
 const bearerProperties = `security.protocol=SASL_PLAINTEXT

@@ -1,0 +1,55 @@
+package config
+
+import (
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+)
+
+// wantWarnings checks that a configuration has exactly one warning with each text, and no other.
+func wantWarnings(t *testing.T, input []string, want ...string) {
+	t.Helper()
+	core, logs := observer.New(zap.WarnLevel)
+	mustLoad(t, input...).Warn(zap.New(core))
+	ok := logs.Len() == len(want)
+	for _, text := range want {
+		ok = ok && logs.FilterMessageSnippet(text).Len() == 1
+	}
+	if !ok {
+		t.Errorf("%q: got %v, want %q", input, logs.AllUntimed(), want)
+	}
+}
+
+func TestValidateNamesLockoutsOfTheDefaultAuthorizer(t *testing.T) {
+	const (
+		noAdmin = "list your administrators in super.users"
+		allow   = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"]}`
+		deny    = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"],"type":"deny"}`
+		alter   = `{"resource":{"type":"cluster"},"operations":["AlterConfigs"]}`
+	)
+	user := func(name, acls string) string {
+		return `{"username":"` + name + `","authType":"plain","plainPassword":"readable","acls":[` + acls + `]}`
+	}
+	for _, c := range []struct {
+		flags       string
+		users, want []string
+	}{
+		{"", []string{user("alice", "")}, []string{noAdmin}},
+		{"", []string{user("alice", ""), user("admin", "")}, nil},
+		{"", []string{user("alice", alter)}, nil},
+		{"--super-users=User:alice", []string{user("alice", "")}, nil},
+		{"KAFKA_CLIENT_USERS=admin KAFKA_CLIENT_PASSWORDS=a", []string{user("alice", "")}, nil},
+		{"", []string{user("admin", ""), user("alice", allow), user("bob", "")}, []string{"TOPIC:orders to bob"}},
+		{"", []string{user("admin", ""), user("alice", allow), user("bob", allow)}, nil},
+		{"", []string{user("admin", ""), user("alice", deny), user("bob", "")}, nil},
+		{"--authorizer-class-name=acl", []string{user("alice", allow), user("bob", "")}, nil},
+		{"--listeners=SASL_PLAINTEXT://localhost:1,PLAINTEXT://:2", []string{user("admin", "")}, []string{"listener PLAINTEXT needs no login"}},
+		{"--listeners=SASL_PLAINTEXT://localhost:1,PLAINTEXT://:2 --super-users=User:admin", []string{user("admin", "")}, nil},
+	} {
+		input := append(strings.Fields(c.flags), "KAASD_LISTENERS=SASL_PLAINTEXT://localhost:1", "--sasl-enabled-mechanisms=PLAIN",
+			"--credentials-file=users", `users> {"version":2,"users":[`+strings.Join(c.users, ",")+`]}`)
+		wantWarnings(t, input, c.want...)
+	}
+}
