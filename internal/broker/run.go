@@ -89,6 +89,7 @@ func (b *Broker) services() []service {
 		{"fetch sessions", b.handlers.ExpireFetchSessions},
 		{"trim log", b.handlers.LogTrims},
 	}, b.fileServices(), []service{
+		{"replaced passwords", b.handlers.RetryReplacements},
 		{"quotas", b.quotas.Run},
 		{"stored tenants", b.watchAuthorizer},
 		{"tokens", b.runTokens},

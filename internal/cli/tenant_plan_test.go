@@ -94,8 +94,9 @@ func TestTenantCommandsKnowUsersWithoutSCRAM(t *testing.T) {
 	b := sharedBroker{t, dir, started.SASL, started.HTTP, filepath.Join(dir, "admin.properties")}
 	const create = "tenant create shop --namespace --client-properties DIR/shop.properties"
 	b.wantError(create, exit.Failed, `would take over credential shop, shop\.pos\n`, "user shop would gain admin rights on tenant shop")
-	b.must(create + " --adopt")
-	for _, viewer := range []sharedBroker{b, b.as("shop")} {
+	b.want(create+" --adopt", "created tenant shop", "user shop keeps its password, so no client file")
+	b.must("tenant set shop --admins shop,shop.boss")
+	for _, viewer := range []sharedBroker{b, b.addUser("shop.boss")} {
 		viewer.want("tenant describe shop", `shop\.pos +member +0`)
 		viewer.wantWithout("tenant describe shop", "bank")
 	}

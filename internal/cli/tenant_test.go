@@ -42,8 +42,7 @@ func (b sharedBroker) addUser(name string) sharedBroker {
 	b.t.Helper()
 	c := b.connect()
 	login := c.LoginFile(b.t.Context(), name, "password of "+name)
-	_, err := c.SetScram(b.t.Context(), name, login.Mechanism, login.Password)
-	b.check(err)
+	b.check(c.SetScram(b.t.Context(), name, login.Mechanism, login.Password))
 	b.check(os.WriteFile(b.as(name).login, []byte(login.Text()), 0o600))
 	return b.as(name)
 }

@@ -249,7 +249,7 @@ type userEditResult struct {
 	Quotas   map[string]float64 `json:"quotas,omitempty"`   // 0 means removed
 	Password string             `json:"password,omitempty"` // only with --generate
 
-	OtherCredentials []string `json:"other_credentials,omitempty"` // api, config
+	OtherCredentials []string `json:"other_credentials,omitempty"` // config
 	ClientProperties string   `json:"client_properties,omitempty"`
 }
 
@@ -282,9 +282,9 @@ func newUserRemove(a *app) *cobra.Command {
 		Long: `Remove a user. Through the Kafka API, this deletes the passwords of all
 mechanisms. The name stays on its tenant's list "restricted".
 
-With a file, the command asks the broker at --http, or the local one, for the
-user's other credentials. JSON output has them in other_credentials. The exit
-code is 0 even if one remains.` + userTargetHelp,
+With a file, the command asks the broker at --http, or the local one, for a
+password in its configuration. JSON output has that in other_credentials. The
+exit code is 0 even if one remains.` + userTargetHelp,
 		Args: oneArg("NAME"),
 		RunE: func(c *cobra.Command, args []string) error { return a.removeUser(c, &target, args[0], yes) },
 	}

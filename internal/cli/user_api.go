@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
@@ -26,7 +24,6 @@ type apiUserResult struct {
 	Action     string   `json:"action,omitempty"` // added, changed or removed
 	Mechanisms []string `json:"mechanisms"`
 	Password   string   `json:"password,omitempty"` // only with --generate
-	Warning    string   `json:"warning,omitempty"`  // the broker's, about another credential
 
 	ClientProperties string `json:"client_properties,omitempty"`
 }
@@ -80,7 +77,7 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	}
 	result := apiUserResult{Username: name, Action: u.action(), Mechanisms: mechanismNames(mechanisms)}
 	for i, m := range mechanisms {
-		if result.Warning, err = cluster.SetScram(c.Context(), name, m, password); err != nil {
+		if err := cluster.SetScram(c.Context(), name, m, password); err != nil {
 			if u.restricted {
 				u.note("note: %s stays among its tenant's restricted members", name)
 			}
@@ -173,28 +170,15 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 	if cluster.User() == name {
 		left()
 	}
-	result := apiUserResult{Username: name, Action: "removed"}
-	var removed []kafka.ScramMechanism
-	var notFound error
-	for _, m := range mechanisms {
-		warning, err := cluster.DeleteScram(ctx, name, m)
-		switch {
-		case err == nil:
-			removed = append(removed, m)
-			result.Warning = warning
-		case errors.Is(err, kerr.ResourceNotFound): // it is in kaasd's file, which the warning names
-			notFound = err
-		default:
-			if len(removed) > 0 {
-				a.note("only the password for %s is removed (run the command again)", removed[0])
+	result := apiUserResult{Username: name, Action: "removed", Mechanisms: mechanismNames(mechanisms)}
+	for i, m := range mechanisms {
+		if err := cluster.DeleteScram(ctx, name, m); err != nil {
+			if i > 0 {
+				a.note("only the password for %s is removed (run the command again)", mechanisms[0])
 			}
 			return err
 		}
 	}
-	if len(removed) == 0 {
-		return notFound
-	}
-	result.Mechanisms = mechanismNames(removed)
 	for _, text := range left() {
 		a.note("note: %s", text)
 	}
@@ -209,9 +193,6 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 // recordAPIUser notes that a change has taken effect, and returns its summary.
 func (a *app) recordAPIUser(cluster *client.Cluster, r apiUserResult) (summary string) {
 	a.out.applied = fmt.Sprintf("user %q was %s on %s", r.Username, r.Action, cluster.Address)
-	if r.Warning != "" {
-		a.note("warning: %s", r.Warning)
-	}
 	return fmt.Sprintf("%s %s (%s) on %s", r.Action, r.Username, strings.Join(r.Mechanisms, ", "), cluster.Address)
 }
 

@@ -130,9 +130,9 @@ Passwords are stored as SCRAM keys with 8,192 iterations. To keep the output of
 --password-only in a file, set umask 077 first. Another user's tlsCN, names that
 are not UTF-8 or exceed 4,096 bytes, and NUL bytes are rejected.
 
-With a file, the command asks the broker at --http, or the local one, for the
-user's other credentials. JSON output has them in other_credentials. If an
-override from the Kafka API hides a quota in the file, the command prints a
+With a file, the command asks the broker at --http, or the local one, for a
+password in its configuration. JSON output has that in other_credentials. If
+an override from the Kafka API hides a quota in the file, the command prints a
 note. The exit code is 0 in both cases.
 
 With --wait, the command returns once the broker has the change, or fails after

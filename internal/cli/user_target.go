@@ -80,11 +80,14 @@ func rejectEmpty(c *cobra.Command, flags ...string) error {
 	return nil
 }
 
-// otherSources describes the sources of admin.User other than the file.
-var otherSources = []struct{ name, where, remedy string }{
-	{"api", "set through the Kafka API", "manage those with kaasd user and --bootstrap-server"},
-	{"config", "in the broker's configuration", "change its JAAS users or KAFKA_CLIENT_USERS, and restart it"},
-}
+// credentialSource describes a source of admin.User other than the file.
+type credentialSource struct{ name, where, remedy string }
+
+var (
+	fromAPI      = credentialSource{"api", "set through the Kafka API", "manage those with kaasd user and --bootstrap-server"}
+	fromConfig   = credentialSource{"config", "in the broker's configuration", "change its JAAS users or KAFKA_CLIENT_USERS, and restart it"}
+	otherSources = []credentialSource{fromAPI, fromConfig}
+)
 
 // brokerUsersTimeout is short, because the file's broker need not be running.
 const brokerUsersTimeout = 3 * time.Second
@@ -127,31 +130,41 @@ func (a *app) isLocalCredentialsFile(path string) bool {
 	return localErr == nil && givenErr == nil && os.SameFile(local, given)
 }
 
-// noteOtherCredentials warns if an edit of the file leaves the user a credential elsewhere,
-// and returns its sources. A new user rarely has one, so it is not worth a hint.
+// noteOtherCredentials warns if an edit of the file leaves the user a password in the broker's
+// configuration, and returns that source. A new user rarely has one, so it is not worth a hint.
 func (a *app) noteOtherCredentials(ctx context.Context, t *userTarget, path, name, action string) (sources []string) {
 	users, unchecked := a.brokerUsers(ctx, t, path, name)
 	if unchecked != "" && action != "added" {
-		a.note("note: if %s also has a password from the Kafka API or the broker's configuration, that stays valid: %s", name, unchecked)
+		a.note("note: if %s also has a password in the broker's configuration, or one from the Kafka API of a stopped broker, "+
+			"that stays valid: %s", name, unchecked)
 	}
-	effect := "it stays valid, and may take precedence over the file's"
-	if action == "removed" {
-		effect = "the user can still log in"
-	}
-	for _, source := range otherSources {
-		if len(namesWithSource(users, source.name)) > 0 {
-			sources = append(sources, source.name)
-			a.note("warning: %s has another credential, %s: %s (%s)", name, source.where, effect, source.remedy)
-		}
+	if a.noteSource(users, name, fromConfig) {
+		sources = append(sources, fromConfig.name)
 	}
 	return sources
 }
 
 // noteCredentialsOfUnknownUser keeps "there is no user in the file" from reading as "cannot log in".
 func (a *app) noteCredentialsOfUnknownUser(ctx context.Context, t *userTarget, path, name string) {
-	if name != "" { // which would ask for all users
-		a.noteOtherCredentials(ctx, t, path, name, "removed")
+	if name == "" { // which would ask for all users
+		return
 	}
+	users, unchecked := a.brokerUsers(ctx, t, path, name)
+	if unchecked != "" {
+		a.note("note: if %s has a password from the Kafka API or the broker's configuration, that stays valid: %s", name, unchecked)
+	}
+	for _, source := range otherSources {
+		a.noteSource(users, name, source)
+	}
+}
+
+// noteSource reports whether a user has a credential in a source, and warns if so.
+func (a *app) noteSource(users []admin.User, name string, source credentialSource) bool {
+	found := len(namesWithSource(users, source.name)) > 0
+	if found {
+		a.note("warning: %s has another credential, %s: the user can still log in with it (%s)", name, source.where, source.remedy)
+	}
+	return found
 }
 
 // noteOtherUsers names the users with credentials outside the file, and returns them by source.
@@ -192,4 +205,7 @@ const userTargetHelp = `
 Users are in the credentials file by default. With a --bootstrap-server,
 --command-config or --profile flag, they are instead the SCRAM users of any
 Kafka cluster, whose quotas need kaasd quota set. Neither KAASD_BOOTSTRAP_SERVER
-nor a selected profile has that effect.`
+nor a selected profile has that effect.
+
+A user has one password. The Kafka API refuses a user of the file, and a new,
+changed or removed login in the file deletes the password from the API.`

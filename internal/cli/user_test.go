@@ -107,13 +107,13 @@ func TestCommandsNameACredentialInTheConfiguration(t *testing.T) {
 		c.HTTP.Listen = "127.0.0.1:0"
 	})
 	file := filepath.Join(t.TempDir(), "credentials.json")
-	for _, command := range []string{
-		"add ann --generate --bootstrap-server " + b.Plain,
-		"add ann --generate --file " + file + " --http http://" + b.HTTPAddr().String(),
+	for command, want := range map[string]int{
+		"add ann --generate --bootstrap-server " + b.Plain:                              exit.Rejected,
+		"add ann --generate --file " + file + " --http http://" + b.HTTPAddr().String(): exit.OK,
 	} {
 		code, _, stderr := runWithInput("", nil, strings.Fields("user "+command)...)
-		if code != 0 || !strings.Contains(stderr, "in the broker's configuration") {
-			t.Errorf("%s: got exit %d, %q; want a warning", command, code, stderr)
+		if code != want || !strings.Contains(stderr, "in the broker's configuration") {
+			t.Errorf("%s: got exit %d, %q; want exit %d and the user's source", command, code, stderr, want)
 		}
 	}
 }

@@ -129,14 +129,13 @@ func (s *session) identityChanged(users *credstore.Snapshot) bool {
 
 // RevokedSessions returns a predicate for the sessions to close after a credentials
 // reload:
-//   - those of users who were removed or changed authType, unless they have a SCRAM
-//     credential in the metadata
+//   - those of users who were removed or changed authType
 //   - those whose certificate or service account now maps to a different user
 //   - those that have lost a required entry
 func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Session) bool {
 	revoked := map[string]bool{}
 	for _, name := range credstore.Revoked(old, next) {
-		revoked[name] = !h.Metadata.Image().HasScram(name)
+		revoked[name] = true
 	}
 	return func(s server.Session) bool {
 		own, ok := s.(*session)

@@ -46,8 +46,7 @@ func alterScram(c *peer, req *message.AlterUserScramCredentialsRequest) []string
 	lines := []string{}
 	for _, r := range resp.Results {
 		lines = append(lines, fmt.Sprintf("%s %d", r.User, r.ErrorCode))
-		isWarning := r.ErrorMessage != nil && strings.Contains(*r.ErrorMessage, "can still log in")
-		if (r.ErrorMessage == nil || isWarning) != (r.ErrorCode == 0) {
+		if (r.ErrorMessage == nil) != (r.ErrorCode == 0) {
 			c.t.Errorf("%s has the message %s", r.User, deref(r.ErrorMessage))
 		}
 	}
@@ -154,33 +153,21 @@ func TestScramsAreBounded(t *testing.T) {
 	}
 }
 
-// A credential set through the API overrides the file until it is deleted. The file's
-// credential cannot be deleted.
-func TestScramOverridesFile(t *testing.T) {
-	const file = `{"users":[{"username":"f","authType":"scram-sha-256","plainPassword":"f-secret",
-		"scram":{"salt":"AAAA","storedKey":"%[1]s","serverKey":"%[1]s","iterations":7777}}]}`
-	key := strings.Repeat("A", 43) + "="
-	r := newFixture(t, func(s *setup) { s.credentials = fmt.Sprintf(file, key) })
+func TestScramRefusesUsersOfOtherSources(t *testing.T) {
+	r := newFixture(t, func(s *setup) {
+		s.credentials = `{"users":[{"username":"file","authType":"plain","plainPassword":"f-secret"},
+			{"username":"limited","authType":"external","quotas":{"producerMaxByteRatePerBroker":1000}}]}`
+		s.PlainUsers = map[string]map[string]string{"SASL_PLAINTEXT": {"jaas": "j-secret"}}
+	})
 	c := r.connect(plainListener)
-	for _, step := range []struct {
-		ops   []string
-		want  string
-		after string
-	}{
-		{[]string{"-f:1"}, "f 91", "f [{1 7777}]"},
-		{[]string{"f:2"}, "f 0", "f [{1 7777} {2 4096}]"},
-		{[]string{"f:1:5000"}, "f 0", "f [{1 5000} {2 4096}]"},
-		{[]string{"-f:1", "-f:2"}, "f 0", "f [{1 7777}]"},
-	} {
-		if diff := cmp.Diff([]string{step.want}, alterScram(c, scramOps(step.ops...))); diff != "" {
-			t.Errorf("%v: %s", step.ops, diff)
-		}
-		if diff := cmp.Diff([]string{step.after}, scrams(c)); diff != "" {
-			t.Errorf("after %v: %s", step.ops, diff)
-		}
+	if diff := cmp.Diff([]string{"file 44", "jaas 44", "limited 0"}, alterScram(c, scramOps("file:1", "jaas:2", "limited:1"))); diff != "" {
+		t.Errorf("new passwords: %s", diff)
 	}
-	if len(r.closed) != 0 {
-		t.Error("sessions of a user who can log in were closed")
+	if diff := cmp.Diff([]string{"file 91", "jaas 91"}, alterScram(c, scramOps("-file:1", "-jaas:2"))); diff != "" {
+		t.Errorf("deletions: %s", diff)
+	}
+	if diff := cmp.Diff([]string{"limited [{1 4096}]"}, scrams(c)); diff != "" {
+		t.Errorf("afterwards: %s", diff)
 	}
 }
 

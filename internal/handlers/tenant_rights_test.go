@@ -124,7 +124,11 @@ func TestAdminManagesCredentialsOfPlainMembers(t *testing.T) {
 		wantList(t, "set", alterScram(admin, scramOps(user+":1")), user+" 31")
 		alterScram(operator, scramOps(user+":2"))
 		wantList(t, "delete", alterScram(admin, scramOps("-"+user+":2")), user+" 31")
-		wantList(t, "operator deletes", alterScram(operator, scramOps("-"+user+":2")), user+" 0")
+		want := user + " 0"
+		if user == "shop.file" || user == "shop.jaas" || user == "shop.static" {
+			want = user + " 91" // the operator could set no password either
+		}
+		wantList(t, "operator deletes", alterScram(operator, scramOps("-"+user+":2")), want)
 	}
 	alterScram(operator, scramOps("bank.app:1"))
 	r.takeAuditLog()

@@ -60,13 +60,14 @@ func TestScramChallengeHidesUnknownUsers(t *testing.T) {
 	reloadCredentials(t, b, path, strings.Replace(credentials(t, carol), `"iterations":8192`, `"iterations":7000`, 1))
 	inFile := parameters("carol", carol.mechanism)
 	expect("with the file", defaults, inFile)
-	override := account{"carol", "c", carol.mechanism}
-	dial(t, b.Plain).upsertScram(override)
+	reloadCredentials(t, b, path, credentials(t))
+	byAPI := account{"carol", "c", carol.mechanism}
+	dial(t, b.Plain).upsertScram(byAPI)
 	inMetadata := parameters("carol", carol.mechanism)
 	if inMetadata == inFile || inFile == defaults {
 		t.Fatal("the test needs credentials with different parameters")
 	}
-	expect("with an API credential overriding the file", defaults, inMetadata)
+	expect("with an API credential", defaults, inMetadata)
 	before, _ := dial(t, b.SASL).scramChallenge("nobody", carol.mechanism)
 	other, _ := dial(t, b.SASL).scramChallenge("somebody", carol.mechanism)
 	b.Stop()
@@ -75,6 +76,6 @@ func TestScramChallengeHidesUnknownUsers(t *testing.T) {
 		t.Errorf("salt before restart %x, after %x, of another name %x; want a stable salt per name", before, after, other)
 	}
 	expect("after a restart", defaults, inMetadata)
-	dial(t, b.Plain).deleteScram(override)
+	dial(t, b.Plain).deleteScram(byAPI)
 	expect("after deletion", defaults, defaults)
 }

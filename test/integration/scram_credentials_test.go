@@ -4,6 +4,7 @@ import (
 	"crypto/pbkdf2"
 	"testing"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -46,36 +47,11 @@ func (p *rawClient) loginAs(a account) kafka.Code {
 	return all[len(all)-1].ErrorCode
 }
 
-// A credential set through the API takes precedence over the file until it is deleted.
-func TestAPICredentialOverridesFile(t *testing.T) {
-	t.Parallel()
-	b, _ := startWithCredentials(t, credentials(t, carol))
-	admin := dial(t, b.Plain)
-	other := account{"carol", "another", kafka.ScramSHA512}
-	fresh := account{"fresh", "f-secret", kafka.ScramSHA256}
-	admin.upsertScram(other)
-	admin.upsertScram(fresh)
-	for user, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, other: kafka.NoError, fresh: kafka.NoError} {
-		if got := dial(t, b.SASL).loginAs(user); got != want {
-			t.Errorf("%s with %s: %s", user.name, user.password, got)
-		}
-	}
-	session := dial(t, b.SASL)
-	session.loginAs(other)
-	admin.deleteScram(other)
-	session.versions() // carol is still in the file
-	for user, want := range map[account]kafka.Code{carol: kafka.NoError, other: kafka.SASLAuthenticationFailed} {
-		if got := dial(t, b.SASL).loginAs(user); got != want {
-			t.Errorf("after the removal, %s with %s: %s", user.name, user.password, got)
-		}
-	}
-}
-
 // Deleting a user's last credential closes the user's connections. The connection that
 // sent the request gets its response first.
 func TestDeletingLastCredentialClosesConnections(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t)
+	b := brokertest.Start(t, func(c *broker.Config) { c.Access.SuperUsers = []string{"User:ANONYMOUS", "User:u"} })
 	admin := dial(t, b.Plain)
 	one, two := account{"u", "one", kafka.ScramSHA256}, account{"u", "two", kafka.ScramSHA512}
 	admin.upsertScram(one)
@@ -108,24 +84,6 @@ func TestAPICredentialsSurviveRestart(t *testing.T) {
 	for user, want := range map[account]kafka.Code{kept: kafka.NoError, deleted: kafka.SASLAuthenticationFailed} {
 		if got := dial(t, b.SASL).loginAs(user); got != want {
 			t.Errorf("%s: %s", user.name, got)
-		}
-	}
-}
-
-// A user who is removed from the file but has an API credential stays connected.
-func TestAPICredentialSurvivesRemovalFromFile(t *testing.T) {
-	t.Parallel()
-	b, path := startWithCredentials(t, credentials(t, carol, bob))
-	apiUser := account{"carol", "given", kafka.ScramSHA256}
-	dial(t, b.Plain).upsertScram(apiUser)
-	session, removed := dial(t, b.SASL), dialAs(t, b.SASL, "bob", "b-secret")
-	session.loginAs(apiUser)
-	reloadCredentials(t, b, path, `{"users":[]}`)
-	removed.expectClosed()
-	session.versions()
-	for user, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, apiUser: kafka.NoError} {
-		if got := dial(t, b.SASL).loginAs(user); got != want {
-			t.Errorf("%s with %s: %s", user.name, user.password, got)
 		}
 	}
 }

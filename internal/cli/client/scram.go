@@ -45,14 +45,11 @@ func (c *Cluster) ScramUsers(ctx context.Context, names ...string) (map[string][
 
 // SetScram creates or replaces the user's credential for one mechanism. Apache Kafka
 // accepts only one change per user and request.
-//
-// If the user can also log in with a credential that the Kafka API cannot change, kaasd
-// says so in warning.
-func (c *Cluster) SetScram(ctx context.Context, user string, m kafka.ScramMechanism, password string) (warning string, err error) {
+func (c *Cluster) SetScram(ctx context.Context, user string, m kafka.ScramMechanism, password string) error {
 	salt := kafka.NewScramSalt()
 	salted, err := pbkdf2.Key(m.Hash, password, salt, kafka.ScramIterations, m.KeySize())
 	if err != nil {
-		return "", fmt.Errorf("derive %s keys: %w", m, err)
+		return fmt.Errorf("derive %s keys: %w", m, err)
 	}
 	upsertion := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
 		Name: user, Mechanism: int8(m), Iterations: kafka.ScramIterations, Salt: salt, SaltedPassword: salted,
@@ -61,26 +58,22 @@ func (c *Cluster) SetScram(ctx context.Context, user string, m kafka.ScramMechan
 	return c.alterScram(ctx, fmt.Sprintf("the password of user %q", user), req)
 }
 
-// DeleteScram deletes the user's credential for one mechanism, and returns a warning
-// like SetScram. The error wraps kerr.ResourceNotFound if the credential does not exist
-// or is in kaasd's credentials file.
-func (c *Cluster) DeleteScram(ctx context.Context, user string, m kafka.ScramMechanism) (warning string, err error) {
+// DeleteScram deletes the user's credential for one mechanism. The error wraps
+// kerr.ResourceNotFound if the credential does not exist or is in kaasd's credentials file.
+func (c *Cluster) DeleteScram(ctx context.Context, user string, m kafka.ScramMechanism) error {
 	deletion := kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: user, Mechanism: int8(m)}
 	req := kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{deletion}}
 	return c.alterScram(ctx, fmt.Sprintf("the removal of user %q", user), req)
 }
 
-func (c *Cluster) alterScram(ctx context.Context, request string, req kmsg.AlterUserSCRAMCredentialsRequest) (warning string, err error) {
+func (c *Cluster) alterScram(ctx context.Context, request string, req kmsg.AlterUserSCRAMCredentialsRequest) error {
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {
-		return "", c.RequestError(request, err)
+		return c.RequestError(request, err)
 	}
 	if len(resp.Results) != 1 {
-		return "", fmt.Errorf("the broker returned %d results for one user", len(resp.Results))
+		return fmt.Errorf("the broker returned %d results for one user", len(resp.Results))
 	}
 	result := resp.Results[0]
-	if result.ErrorCode == 0 && result.ErrorMessage != nil {
-		return *result.ErrorMessage, nil
-	}
-	return "", c.responseError(request, result.ErrorCode, result.ErrorMessage)
+	return c.responseError(request, result.ErrorCode, result.ErrorMessage)
 }

@@ -22,7 +22,7 @@ func TestScramCredentials(t *testing.T) {
 	}
 	defer c.Close()
 	for _, m := range kafka.ScramMechanisms {
-		if _, err := c.SetScram(ctx, "ann", m, "secret"); err != nil {
+		if err := c.SetScram(ctx, "ann", m, "secret"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,10 +31,10 @@ func TestScramCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann.Close()
-	if _, err := c.DeleteScram(ctx, "ann", kafka.ScramSHA512); err != nil {
+	if err := c.DeleteScram(ctx, "ann", kafka.ScramSHA512); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.DeleteScram(ctx, "ann", kafka.ScramSHA512); !errors.Is(err, kerr.ResourceNotFound) {
+	if err := c.DeleteScram(ctx, "ann", kafka.ScramSHA512); !errors.Is(err, kerr.ResourceNotFound) {
 		t.Errorf("second deletion: got %v, want RESOURCE_NOT_FOUND", err)
 	}
 	got, err := c.ScramUsers(ctx, "ann", "nobody")

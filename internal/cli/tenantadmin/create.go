@@ -2,7 +2,11 @@ package tenantadmin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/handover"
@@ -65,8 +69,15 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, file *hand
 		return r, store(ctx, c, changes)
 	}
 	r.Warnings, err = storeWithPassword(ctx, c, changes[0], login, file)
+	if errors.Is(err, errKeepsLogin) && file.Stdout == nil {
+		r.ClientProperties = ""
+		return r, nil
+	}
 	return r, err
 }
+
+// errKeepsLogin means that the tenant is stored, and that the broker's files or settings define its admin.
+var errKeepsLogin = errors.New("keeps its login, and gets no client file")
 
 func needsPassword(ctx context.Context, c *client.Cluster, t *stored.Tenant, interrupted bool) (bool, error) {
 	admin := PasswordAdmin(t)
@@ -87,7 +98,11 @@ func storeWithPassword(
 		file.Abort()
 		return nil, err
 	}
-	warning, err := c.SetScram(ctx, login.User, login.Mechanism, login.Password)
+	err = c.SetScram(ctx, login.User, login.Mechanism, login.Password)
+	if errors.Is(err, kerr.PolicyViolation) && strings.Contains(err.Error(), "can only be changed or removed there") {
+		file.Abort()
+		return nil, fmt.Errorf("user %s %w: %w", login.User, errKeepsLogin, err)
+	}
 	if err == nil {
 		err = file.Finish()
 		if err != nil && file.Stdout != nil {
@@ -97,9 +112,6 @@ func storeWithPassword(
 	}
 	if err != nil {
 		return nil, fmt.Errorf("tenant %s is stored, but its admin has no client file yet (run the command again): %w", change.New.Name, err)
-	}
-	if warning != "" {
-		warnings = append(warnings, warning)
 	}
 	switch {
 	case c.UsesSASL():
