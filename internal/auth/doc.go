@@ -55,5 +55,6 @@
 // The ACLs of a resource are those for its name, for "*" and for each prefix of its
 // name. Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and allowing
 // ALTER_CONFIGS implies DESCRIBE_CONFIGS. A DENY implies nothing. Hosts are compared as
-// IP addresses or CIDR ranges, not as text.
+// IP addresses or CIDR ranges, not as text. On the names of a namespace, an ALLOW for User:*
+// covers only its members.
 package auth

@@ -18,7 +18,7 @@ func (s *Standard) AuthorizeImport(caller Caller, op kafka.Operation, topic kafk
 
 // GrantsImport reports whether AuthorizeImport would allow op in m if the topic were imported.
 func (s *Standard) GrantsImport(m Metadata, caller Caller, op kafka.Operation, topic kafka.Resource) (granted bool) {
-	rules := rulesFor(caller, m.ACLIndex(), s.file.Load())
+	rules := rulesFor(caller, m, s.file.Load())
 	if !slices.Contains(namespace.ImportOperations, op) || rules.evaluate(op, topic) == denied {
 		return false
 	}

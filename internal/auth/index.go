@@ -25,7 +25,10 @@ type principalRules struct {
 	rules     rules
 }
 
-var anyUser = kafka.User(kafka.Wildcard)
+var (
+	anyUser     = kafka.User(kafka.Wildcard)
+	anyUserText = anyUser.String()
+)
 
 // NewIndex indexes acls.
 func NewIndex(acls []kafka.ACL) *Index {

@@ -47,7 +47,7 @@ func (s *Standard) Reach(p kafka.Principal, t kafka.ResourceType) (prefixes []st
 	if own != nil && own.Prefix != "" {
 		prefixes = append(prefixes, own.Prefix)
 	}
-	for _, list := range rulesFor(Caller{Principal: p}, m.ACLIndex(), s.File()).lists {
+	for _, list := range rulesFor(Caller{Principal: p}, m, s.File()).lists {
 		for a := range eachACL(list) {
 			switch {
 			case a.Type != t || a.Permission != kafka.PermissionAllow:

@@ -96,3 +96,29 @@ func TestTenantsAndOtherResources(t *testing.T) {
 		}
 	}
 }
+
+func TestAnyUserInANamespaceMeansItsMembers(t *testing.T) {
+	for _, c := range []struct {
+		acl, user, topic string
+		want             bool
+	}{
+		{"allow User:* READ vault.*", "vault.app", "vault.a", true},
+		{"allow User:* READ vault.*", "shop.app", "vault.a", false},
+		{"allow User:* READ vault.a", "bob", "vault.a", false},
+		{"allow User:* READ *", "bob", "vault.a", false},
+		{"allow User:* READ *", "vault.app", "vault.a", true},
+		{"allow User:* READ *", "bob", "bank.a", true},
+		{"allow User:bob READ vault.a", "bob", "vault.a", true},
+	} {
+		s := withTenants(t, false, c.acl)
+		vault, err := stored.Parse("vault", map[string]string{"users": "vault.*", "prefix": "vault.", "namespace": "true", "access": "acl"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := s.metadata().(*testMetadata)
+		m.tenants = m.tenants.With("vault", vault)
+		if got := s.Authorize(Caller{Principal: kafka.User(c.user)}, kafka.OpRead, kafka.TopicResource(c.topic)); got != c.want {
+			t.Errorf("%s: %s reads %s: got %v, want %v", c.acl, c.user, c.topic, got, c.want)
+		}
+	}
+}

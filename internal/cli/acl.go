@@ -48,7 +48,7 @@ localhost, the principal user:ann or the topic orders*. The broker's API accepts
 such rules, as Kafka's does, and list and remove take them.
 
 An operator's rule for a member of a namespace has no effect unless it has the
-full name, such as crm.salaries.`,
+full name, such as crm.salaries. The broker refuses such a denial.`,
 		Example: "  kaasd acl add --user shop --full-access shop.\n" +
 			"  kaasd acl add --user audit --consumer --prefix --topic shop. --group audit.\n" +
 			"  kaasd acl add --user monitor --cluster --operation describe,describe-configs",

@@ -97,7 +97,7 @@ func (n aclTenantNotes) aboutNew(acls []aclrule.ACL) {
 			continue
 		}
 		if user == kafka.Wildcard {
-			if auth.BelongsTo(n.own, a) {
+			if auth.BelongsTo(n.own, a) && n.own.Names == nil {
 				n.noteOnce(fmt.Sprintf("note: User:* is not only the members of tenant %s: it includes every user outside a namespace, "+
 					"also of other tenants (to allow only members, name each one)", n.own.Name))
 			}
@@ -106,6 +106,7 @@ func (n aclTenantNotes) aboutNew(acls []aclrule.ACL) {
 		t := n.tenants.OfUser(user)
 		allowsAllNames := a.Permission == kafka.PermissionAllow && a.Name == kafka.Wildcard
 		switch why := n.tenants.WhyVoid(a); {
+		case why != "" && a.Permission == kafka.PermissionDeny: // the broker refuses it, and says why
 		case why != "":
 			n.noteOnce("note: " + why)
 		case t == nil && auth.BelongsTo(n.own, a):

@@ -97,7 +97,8 @@ func TestRulesWithoutEffectInATenantGetANote(t *testing.T) {
 	b := startShared(t)
 	web := b.createTenant("web", "--namespace --restricted web.ro")
 	b.createTenant("ads", "--namespace")
-	b.want("acl add --user web.app --deny --operation read --topic salaries", `no effect .* full name "web\.salaries"`, "added 1 ACL")
+	b.wantError("acl add --user web.app --deny --operation read --topic salaries", exit.Rejected, `would deny nothing.* full name "web\.salaries"`)
+	b.wantWithout("acl list --user web.app", "salaries")
 	b.wantWithout("acl add --user web.app --deny --operation read --topic web.salaries", "note")
 	b.want("acl add --user ads --operation read --topic web.events", `no effect on it until the tenant imports`)
 	// The admin gets the same note for a member of another namespace as for any outsider.
@@ -110,4 +111,15 @@ func TestRulesWithoutEffectInATenantGetANote(t *testing.T) {
 		web.want(command+"web.app", `needs no ACL .* kaasd tenant set web --restricted '?web\.ro,web\.app`)
 		web.wantWithout(command+"web.ro", "note")
 	}
+}
+
+func TestRuleForAllUsersStaysInItsNamespace(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	bank := b.createTenant("bank", "--namespace --restricted bank.ro")
+	ads := b.createTenant("ads", "")
+	bank.must("topic create rates")
+	bank.wantWithout("acl add --user * --operation read --topic *", "note")
+	bank.addUser("bank.ro").must("topic consume rates")
+	ads.wantError("topic consume bank.rates", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED")
 }

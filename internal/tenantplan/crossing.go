@@ -157,7 +157,9 @@ func (r Review) Exposures(e Effect, limit int) (found []Exposure) {
 			x.Effect.Users = ListOf(user)
 			x.Effect.Names = List{}
 			for _, name := range names {
-				if a.Name == kafka.Wildcard || spellsOut(a, name) {
+				covers := a.Name == kafka.Wildcard || spellsOut(a, name)
+				isForMembers := a.Principal == kafka.User(AnyUser).String() && r.Next.OfName(name).Namespace() != nil
+				if covers && !isForMembers {
 					x.Effect.Names.add(name)
 				}
 			}

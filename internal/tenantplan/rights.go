@@ -168,7 +168,8 @@ func (p *planner) compareMembership(u *user) {
 		for _, name := range []string{u.name, AnyUser} {
 			for a := range acls.OfPrincipal(kafka.User(name)) {
 				p.budget--
-				if auth.BelongsTo(old, a) {
+				isForMembers := name == AnyUser && p.Next.OfName(a.Name).Namespace() != nil
+				if auth.BelongsTo(old, a) && !isForMembers {
 					kept.Names.add(a.Words())
 				}
 			}
