@@ -51,7 +51,7 @@ export KAFKA_LISTENER_NAME_MTLS_SSL_CLIENT_AUTH=required
 export KAFKA_SSL_PRINCIPAL_MAPPING_RULES='RULE:^CN=(robot-[0-9]+),.*$/$1/,DEFAULT'
 serve() {
   start_broker --listener-security-protocol-map MTLS:SSL --tls-cert-file "$work/tls.crt" --tls-key-file "$work/tls.key" \
-    --tls-client-ca-file "$pki/ca.crt" --credentials-file "$work/credentials.json" --log-format json "$@"
+    --tls-client-ca-file "$pki/ca.crt" --credentials-file "$work/credentials.json" --credentials-required-for= --log-format json "$@"
 }
 serve
 # The audit log of a changed quota shows who a client is.

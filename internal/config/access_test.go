@@ -53,3 +53,29 @@ func TestValidateNamesLockoutsOfTheDefaultAuthorizer(t *testing.T) {
 		wantWarnings(t, input, c.want...)
 	}
 }
+
+func TestDefaultsForCertificates(t *testing.T) {
+	const noEntry, longer = "is rejected unless its user is in the credentials file", `a tlsCN such as "alice"`
+	for _, c := range []struct {
+		flags, required string
+		warnings        []string
+	}{
+		{"", "", nil},
+		{"--credentials-file=short", "certificate", []string{noEntry, longer}},
+		{"--credentials-file=whole", "certificate", []string{noEntry}},
+		{"--credentials-file=whole --credentials-required-for=", "", nil},
+		{"--credentials-file=whole KAASD_CREDENTIALS_REQUIRED_FOR=", "", nil},
+		{"--credentials-file=whole --credentials-required-for=bearer-token", "bearer-token", nil},
+		{"--credentials-file=short --authorizer-class-name=acl", "", []string{longer}},
+		{"--credentials-file=short --authorizer-class-name=acl --tls-client-match=subject", "", nil},
+	} {
+		input := append(strings.Fields(c.flags+" --listeners=SSL://:1 --tls-cert-file=c --ssl-client-auth=required --tls-client-ca-file=a"),
+			"--super-users=User:alice", `short> {"users":[{"username":"alice","authType":"tls","tlsCN":"alice"}]}`,
+			`whole> {"users":[{"username":"alice","authType":"tls","tlsCN":"CN=alice,O=Shop"}]}`)
+		cfg := mustLoad(t, input...)
+		if got := strings.Join(cfg.CredentialsRequiredFor, ","); got != c.required || cfg.TLS.Match != "subject" {
+			t.Errorf("%s: got entries for %q and the match %s, want %q and subject", c.flags, got, cfg.TLS.Match, c.required)
+		}
+		wantWarnings(t, input, c.warnings...)
+	}
+}

@@ -13,7 +13,7 @@ func scramUser(bits int) string {
 }
 
 func TestAuthenticationWarnings(t *testing.T) {
-	const sasl, mtls = "--listeners=SASL_SSL://:1 --tls-cert-file=c", "--listeners=SSL://:1 --tls-cert-file=c --ssl-client-auth=required --tls-client-ca-file=a"
+	const sasl, mtls = "--listeners=SASL_SSL://:1 --tls-cert-file=c", "--listeners=SSL://:1 --tls-cert-file=c --ssl-client-auth=required --tls-client-ca-file=a --tls-client-match=subject"
 	users := `users> {"users":[` + scramUser(256) + "," + scramUser(512) +
 		`,{"username":"p","authType":"plain","plainPassword":"readable"},{"username":"t","authType":"tls","tlsCN":"t"}]}`
 	for flags, want := range map[string][]string{

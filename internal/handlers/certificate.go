@@ -7,26 +7,21 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
-
-	"go.uber.org/zap"
 
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit"
 	"kaasd/internal/server"
 )
 
 // The values of tls.client.match. They decide whether a tlsCN matches the common name of
 // a subject that has further attributes.
 const (
-	MatchAndWarn    = "warn"
 	MatchCommonName = "common-name"
 	MatchSubject    = "subject" // it does not, as in Strimzi
 )
 
 // CertificateMatches lists the values of tls.client.match.
-var CertificateMatches = []string{MatchAndWarn, MatchCommonName, MatchSubject}
+var CertificateMatches = []string{MatchSubject, MatchCommonName}
 
 // certIdentity is the identity in a client certificate.
 type certIdentity struct {
@@ -45,9 +40,7 @@ func (h *Handlers) identify(c server.Conn) (*certIdentity, error) {
 	}
 	id, err := h.mapCertificate(c.TLS.PeerCertificates[0])
 	if err == nil {
-		users := h.Credentials()
-		err = h.checkEntry(&login{principal: id.principal(users)}, users)
-		h.warnAboutLongerSubject(c.TLS.PeerCertificates[0], id, users)
+		err = h.checkCertificateEntry(c.TLS.PeerCertificates[0], id)
 	}
 	h.metrics.logins.WithLabelValues(c.Listener.Name, byCertificate, resultOf(err)).Inc()
 	return id, err
@@ -58,7 +51,7 @@ func (h *Handlers) mapCertificate(cert *x509.Certificate) (*certIdentity, error)
 	cn := cert.Subject.CommonName
 	// A common name with "=" could pose as the whole subject in another user's tlsCN.
 	isWholeSubject := hasOneAttribute(cert) && !strings.Contains(cn, "=")
-	if h.CertificateMatch == MatchSubject && !isWholeSubject {
+	if h.CertificateMatch != MatchCommonName && !isWholeSubject {
 		cn = ""
 	}
 	if u, ok := h.Credentials().ByTLSCN(cn); ok && err != nil {
@@ -78,20 +71,19 @@ func hasOneAttribute(cert *x509.Certificate) bool {
 	return err == nil && len(subject) == 1 && len(subject[0]) == 1
 }
 
-// warnAboutLongerSubject logs a certificate that belongs to a user only because the rest
-// of its subject is ignored. A shared CA may have issued it to another organization.
-func (h *Handlers) warnAboutLongerSubject(cert *x509.Certificate, id *certIdentity, users *credstore.Snapshot) {
-	_, byMappedName := users.ByTLSCN(id.name)
-	u, byCommonName := users.ByTLSCN(id.cn)
-	if h.CertificateMatch == MatchCommonName || byMappedName || !byCommonName || hasOneAttribute(cert) {
-		return
+// checkCertificateEntry is checkEntry, with the remedies for a certificate.
+func (h *Handlers) checkCertificateEntry(cert *x509.Certificate, id *certIdentity) error {
+	users := h.Credentials()
+	if h.checkEntry(&login{principal: id.principal(users)}, users) == nil {
+		return nil
 	}
-	subject := kafka.TruncateName(cert.Subject.String())
-	if suppressed, ok := h.subjectLog.Allow(u.Username, subject, time.Now()); ok {
-		h.log.Warn("a certificate matches a tlsCN by its common name, although its subject is longer "+
-			"(set tls.client.match to subject to prevent this, or to common-name to accept it)",
-			zap.String("principal", u.Username), zap.String("subject", subject), limit.Suppressed(suppressed))
+	const rejection = "the certificate with the subject %.256q belongs to no user of the credentials file"
+	if u, ok := users.ByTLSCN(cert.Subject.CommonName); ok {
+		return fmt.Errorf(rejection+", because only its common name is the tlsCN of user %.256q "+
+			"(set that tlsCN to %.256q, or set tls.client.match=common-name)", cert.Subject, u.Username, id.name)
 	}
+	return fmt.Errorf(rejection+" (add a user with the tlsCN %.256q, or set credentials.required.for to a list without certificate)",
+		cert.Subject, id.name)
 }
 
 // principal returns the user whose tlsCN equals the mapped name or, failing that, the

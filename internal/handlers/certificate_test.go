@@ -9,9 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
-
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/credstore"
@@ -76,7 +73,8 @@ func TestPrincipalOfACertificate(t *testing.T) {
 		want               string // empty if the client is rejected
 	}{
 		{"the subject", "DEFAULT", carolByCN, pkix.Name{CommonName: "dave", OrganizationalUnit: unit}, "CN=dave,OU=Unit"},
-		{"by the common name", "DEFAULT", carolByCN, pkix.Name{CommonName: "carol.example", OrganizationalUnit: unit}, "carol"},
+		{"by the common name", "DEFAULT", carolByCN, pkix.Name{CommonName: "carol.example"}, "carol"},
+		{"a longer subject", "DEFAULT", carolByCN, pkix.Name{CommonName: "carol.example", OrganizationalUnit: unit}, "CN=carol.example,OU=Unit"},
 		{"by the mapped name", "RULE:^CN=(.*)$/$1.example/", carolByCN, pkix.Name{CommonName: "carol"}, "carol"},
 		{"by the whole subject", "DEFAULT", `{"users":[{"username":"x","authType":"tls","tlsCN":"CN=a,OU=Unit"}]}`, pkix.Name{CommonName: "a", OrganizationalUnit: unit}, "x"},
 		{"mapped name matches no user", "RULE:^CN=(.*)$/$1/U", carolByCN, pkix.Name{CommonName: "dave"}, "DAVE"},
@@ -114,29 +112,34 @@ func TestLongerSubjects(t *testing.T) {
 	longer := pkix.Name{CommonName: "alice", Organization: []string{"Other"}}
 	bob := pkix.Name{CommonName: "bob", Organization: []string{"Shop"}}
 	for _, tt := range []struct {
-		match    string
-		subject  pkix.Name
-		want     string
-		warnings int
+		match   string
+		subject pkix.Name
+		want    string
 	}{
-		{MatchAndWarn, longer, "alice", 1},
-		{MatchAndWarn, pkix.Name{CommonName: "alice"}, "alice", 0},
-		{MatchAndWarn, bob, "bob", 0},
-		{MatchCommonName, longer, "alice", 0},
-		{MatchSubject, longer, "CN=alice,O=Other", 0},
-		{MatchSubject, pkix.Name{CommonName: "alice"}, "alice", 0},
-		{MatchSubject, bob, "bob", 0},
-		{MatchSubject, pkix.Name{CommonName: "CN=bob,O=Shop"}, `CN=CN\=bob\,O\=Shop`, 0},
+		{MatchCommonName, longer, "alice"},
+		{MatchCommonName, bob, "bob"},
+		{MatchSubject, longer, "CN=alice,O=Other"},
+		{MatchSubject, pkix.Name{CommonName: "alice"}, "alice"},
+		{MatchSubject, bob, "bob"},
+		{MatchSubject, pkix.Name{CommonName: "CN=bob,O=Shop"}, `CN=CN\=bob\,O\=Shop`},
 	} {
 		r := newFixture(t, func(s *setup) { s.credentials, s.CertificateMatch = users, tt.match })
-		core, logs := observer.New(zap.WarnLevel)
-		r.log = zap.New(core)
 		p, err := r.connectTLS(sslListener, clientCertState(t, tt.subject))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.principal(); got != tt.want || logs.Len() != tt.warnings {
-			t.Errorf("%s, %v: got %q and %d warnings, want %q and %d", tt.match, tt.subject, got, logs.Len(), tt.want, tt.warnings)
+		if got := p.principal(); got != tt.want {
+			t.Errorf("%s, %v: got %q, want %q", tt.match, tt.subject, got, tt.want)
+		}
+	}
+}
+
+func TestRejectionOfALongerSubjectNamesBothRemedies(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.credentials, s.EntryRequiredFor = carolByCN, []string{certificateLogin} })
+	_, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example", Organization: []string{"Other"}}))
+	for _, want := range []string{`subject "CN=carol.example,O=Other"`, `set that tlsCN to "CN=carol.example,O=Other"`, "tls.client.match=common-name"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %s", err, want)
 		}
 	}
 }
