@@ -146,8 +146,14 @@ func TestCopyBesideAnIntactTopic(t *testing.T) {
 	s.a.want("topic consume short", `\A0\n1\n2\n`)
 
 	s.a.must("group reset ahead --topic t --to 3 --yes")
-	s.want(command+" --dry-run", "group a.ahead goes back from offset 3 to 1 in a.t-0")
-	s.wantWithout(command+" --dry-run", "idle goes back", "done goes back")
+	for _, flags := range []string{" --dry-run", ""} {
+		s.wantError(command+flags, exit.Failed, `repeat records: a\.ahead from offset 3 to 1 in a\.t-0 \(pass --skip-groups`)
+	}
+	s.must(command + " --skip-groups")
+	s.a.want("group export ahead", `t,0,3\n`)
+	s.a.must("group delete ahead --yes")
+	s.must(command)
+	s.a.want("group export ahead", `t,0,1\n`)
 }
 
 func TestCopySelectsATenantsTopics(t *testing.T) {

@@ -56,7 +56,6 @@ func TestProduceSaysWhatBecomesOfTimestamps(t *testing.T) {
 	t.Parallel()
 	env := startBroker(t)
 	now := time.Now()
-	const dropped = `warning: line 1: the record dates from .* keeps records for 1h, so the next retention check can delete .*`
 	for i, tt := range []struct {
 		config    string
 		timestamp int64
@@ -64,8 +63,6 @@ func TestProduceSaysWhatBecomesOfTimestamps(t *testing.T) {
 	}{
 		{"retention.ms=3600000", now.UnixMilli(), ""},
 		{"retention.ms=3600000", -1, ""},
-		{"retention.ms=3600000", now.Add(-2 * time.Hour).UnixMilli(), dropped},
-		{"retention.ms=3600000", now.Unix(), `warning: line 1: .* looks like seconds.*\n` + dropped},
 		{"retention.ms=-1", now.Unix(), `warning: line 1: .* looks like seconds.*`},
 		{"retention.ms=-1", 5000, ""},
 		{"cleanup.policy=compact", 5000, ""},
@@ -75,6 +72,22 @@ func TestProduceSaysWhatBecomesOfTimestamps(t *testing.T) {
 		mustRun(t, env, "topic", "create", topic, "--config", tt.config)
 		line := fmt.Sprintf(`{"key":"k","value":"v","timestamp":%d}`+"\n", tt.timestamp)
 		wantRun(t, env, line+line, "topic produce --format json "+topic, exit.OK, tt.want)
+	}
+}
+
+func TestProduceRefusesRecordsPastTheRetention(t *testing.T) {
+	t.Parallel()
+	env := startBroker(t)
+	mustRun(t, env, "topic", "create", "t", "--partitions", "1", "--config", "retention.ms=3600000")
+	for timestamp, remedy := range map[int64]string{
+		time.Now().Add(-2 * time.Hour).UnixMilli(): "raise retention.ms", time.Now().Unix(): "looks like seconds",
+	} {
+		input := fmt.Sprintf(`{"value":"before"}`+"\n"+`{"value":"old","timestamp":%d}`+"\n"+`{"value":"after"}`+"\n", timestamp)
+		wantRun(t, env, input, "topic produce --format json t", exit.Input,
+			`stored lines: 1; continue with line 2\nkaasd: stdin: line 2: the record dates from .* keeps records for 1h, .*`+remedy+`.*`)
+	}
+	if got := mustRun(t, env, "topic", "consume", "t"); got != "before\nbefore\n" {
+		t.Errorf("got %q, want only the lines before the old ones", got)
 	}
 }
 

@@ -55,13 +55,13 @@ The topic must exist.
 
 After a failure or Ctrl-C, the command says which lines are stored and where to
 continue: "tail -n +500" gives a file from line 500 on. Nothing is sent after a
-line that is malformed or too large. If the broker rejects a record, later lines
-may already be stored, and the list has several ranges. With -o json, they are
-in stored_lines.
+line that is malformed, too large, or older than the topic's retention. If the
+broker rejects a record, later lines may already be stored, and the list has
+several ranges. With -o json, they are in stored_lines.
 
 A record can have up to the topic's max.message.bytes before compression, and at
 most 32 MiB. Without DescribeConfigs on the topic, the command assumes 1,000,000
-bytes and a retention of 7 days.
+bytes, and only warns of records that are older than 7 days.
 
 A line ends at LF, CRLF or a lone CR, and the last one needs no ending. UTF-16
 is converted, and byte order marks are removed. An empty line is an empty

@@ -65,6 +65,29 @@ func (d *destination) configure(configs []client.TopicConfig) {
 	}
 }
 
+// isExpired reports whether retention can delete a record with the timestamp that a line gives.
+func (d destination) isExpired(at, now time.Time) bool {
+	isKept := !at.IsZero() && at.UnixMilli() >= 0 && !d.appendTime
+	return isKept && d.retention >= 0 && now.Sub(at) > d.retention
+}
+
+func looksLikeSeconds(at time.Time) bool {
+	return at.UnixMilli() >= minSeconds && at.UnixMilli() < maxSeconds
+}
+
+// checkAge refuses a record that the topic is known to delete at its next retention check.
+func (d destination) checkAge(at, now time.Time) error {
+	if !d.hasConfigs || !d.isExpired(at, now) {
+		return nil
+	}
+	remedy := "raise retention.ms with kaasd topic alter, or leave out the timestamp"
+	if looksLikeSeconds(at) {
+		remedy = "the timestamp looks like seconds; give it in milliseconds"
+	}
+	return fmt.Errorf("the record dates from %s, and topic %s keeps records for %s, so the next retention check could delete it (%s)",
+		at.UTC().Format(time.RFC3339), d.topic, duration.Format(d.retention), remedy)
+}
+
 // noteTimestamp says what the topic does with the timestamp that a line gives.
 func (d destination) noteTimestamp(n *notes, line int, at, now time.Time) {
 	millis := at.UnixMilli()
@@ -75,21 +98,15 @@ func (d destination) noteTimestamp(n *notes, line int, at, now time.Time) {
 		n.once("note: topic %s replaces the timestamps of the input with the time of arrival (message.timestamp.type is LogAppendTime)", d.topic)
 		return
 	}
-	if millis >= minSeconds && millis < maxSeconds {
+	if looksLikeSeconds(at) {
 		n.once("warning: line %d: the timestamp %d looks like seconds, so such records date from 1970 (timestamps are in milliseconds)",
 			line, millis)
 	}
-	if d.retention < 0 || now.Sub(at) <= d.retention {
-		return
+	if !d.hasConfigs && d.isExpired(at, now) {
+		n.once("warning: line %d: the record dates from %s, so with Kafka's default retention of %s the next check can delete such "+
+			"records (reading the retention of topic %s requires DescribeConfigs)",
+			line, at.UTC().Format(time.RFC3339), duration.Format(d.retention), d.topic)
 	}
-	date := at.UTC().Format(time.RFC3339)
-	if d.hasConfigs {
-		n.once("warning: line %d: the record dates from %s, and topic %s keeps records for %s, so the next retention check "+
-			"can delete such records (raise retention.ms, or leave out the timestamp)", line, date, d.topic, duration.Format(d.retention))
-		return
-	}
-	n.once("warning: line %d: the record dates from %s, so with Kafka's default retention of %s the next check can delete such "+
-		"records (reading the retention of topic %s requires DescribeConfigs)", line, date, duration.Format(d.retention), d.topic)
 }
 
 // keyPartitioner keeps no state for records that have a key.
