@@ -13,8 +13,10 @@ import (
 const fileGrace = 2 * time.Minute
 
 func (c *clusterBackend) openPeerChecks() {
+	access := peercheck.Access(c.b.cfg.Access)
+	access.SuperUsers = c.b.cfg.SuperUsers()
 	c.checks = peercheck.New(peercheck.Options{
-		Peers: c.peers, Interval: c.b.cfg.Cluster.Lease, Access: peercheck.Access(c.b.cfg.Access),
+		Peers: c.peers, Interval: c.b.cfg.Cluster.Lease, Access: access,
 		Subjects: append(c.peerSubjects(), c.deletionSubjects()...),
 		Brokers: func() []*registry.Broker {
 			if !c.member.Serving() {

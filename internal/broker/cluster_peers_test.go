@@ -3,6 +3,7 @@
 package broker_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/config"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/kv/kvtest"
 	"kaasd/internal/storage/object/objecttest"
 )
@@ -67,6 +69,30 @@ func TestDifferentAuthorizationIsLogged(t *testing.T) {
 			return logs.FilterField(zap.Int32("broker", int32(i+1))).FilterField(zap.String("setting", other.setting)).Len() > 0
 		})
 	}
+}
+
+func TestBrokerWithoutTheOthersAuthorizerIsRefused(t *testing.T) {
+	t.Parallel()
+	named := func(cfg *broker.Config) { cfg.Access = config.Access{Enabled: true} }
+	noLogins := func(cfg *broker.Config) { cfg.Listeners = cfg.Listeners[:1] }
+	c := brokertest.StartCluster(t, 2)
+	start := func(step string, id kafka.BrokerID, wantError string, options ...func(*broker.Config)) {
+		t.Helper()
+		_, err := c.Try(id, options...)
+		if (err == nil) != (wantError == "") || err != nil && !strings.Contains(err.Error(), wantError) {
+			t.Fatalf("%s: got %v, want %q", step, err, wantError)
+		}
+		c.AwaitBalance()
+	}
+	start("a broker without logins", 3, "give it the same listeners", noLogins)
+	c.Stop(1)
+	start("the first broker gets an authorizer", 1, "", named)
+	start("another broker still lacks it", 3, "")
+	c.Stop(3)
+	c.Stop(2)
+	start("all others have it", 2, "set authorizer.class.name=acl")
+	c.Stop(1)
+	start("all brokers have stopped", 2, "")
 }
 
 func TestOverrideOfOneBrokerIsLogged(t *testing.T) {

@@ -94,6 +94,8 @@ func (r *report) values(b *registry.Broker) map[string]string {
 	values[authorizer] = strconv.FormatBool(r.Enabled)
 	if r.Enabled {
 		values[allowEveryone] = strconv.FormatBool(r.AllowEveryoneIfNoACL)
+	}
+	if r.Enabled || len(r.SuperUsers) > 0 {
 		values[superUsers] = fmt.Sprintf("%q", slices.Sorted(slices.Values(r.SuperUsers)))
 	}
 	return values
