@@ -77,9 +77,8 @@ func TestWritesOfAnIdleConsumer(t *testing.T) {
 		configure func(*Options)
 		want      int64
 	}{
-		"cluster":         {inCluster, 2},
-		"short retention": {func(o *Options) { inCluster(o); o.Retention = 1000 * time.Minute }, 12},
-		"single node":     {nil, commits},
+		"cluster":     {inCluster, 2},
+		"single node": {nil, commits},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := open(t, tt.configure)

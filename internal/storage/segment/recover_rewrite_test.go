@@ -126,12 +126,13 @@ func TestShutdownNotesAFailedSyncOnceTheDiskIsBack(t *testing.T) {
 func TestOnlyDamageThatNoKillLeavesShowsLostWrites(t *testing.T) {
 	hole := func(b []byte) []byte { clear(b[len(b)-20:]); return b }
 	for name, tt := range map[string]struct {
-		damage       func([]byte) []byte
-		always, want bool
+		damage               func([]byte) []byte
+		always, reboot, want bool
 	}{
 		"interrupted append":  {damage: func(b []byte) []byte { return b[:len(b)-1] }},
 		"hole":                {damage: hole, want: true},
-		"unacknowledged hole": {damage: hole, always: true},
+		"unacknowledged hole": {damage: hole, always: true, reboot: true},
+		"bad block":           {damage: hole, always: true, want: true},
 	} {
 		o := testOptions(vfs.Memory(), "/data")
 		o.BootID = "same"
@@ -141,6 +142,9 @@ func TestOnlyDamageThatNoKillLeavesShowsLostWrites(t *testing.T) {
 		produceSequence(t, s, 1, 1, kafka.NoError)
 		kill(s)
 		edit(t, o.FS, firstSegment, tt.damage)
+		if tt.reboot {
+			o.BootID = "next"
+		}
 		s = openStore(t, o)
 		if got := s.MayHaveLostWrites(); got != tt.want {
 			t.Errorf("%s: got %t, want %t", name, got, tt.want)

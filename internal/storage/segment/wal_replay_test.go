@@ -548,18 +548,3 @@ func TestCopiesFollowDamageInSyncedBatches(t *testing.T) {
 		t.Errorf("got the losses %+v, and the records: %s", lossesOf(s), diff)
 	}
 }
-
-func TestBadBlockAfterAKillIsALoss(t *testing.T) {
-	for boot, want := range map[string]bool{"first": true, "second": false} {
-		o := alwaysOptions(vfs.NewCrash("/data"))
-		o.BootID = "first"
-		s := openStore(t, o)
-		commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, strings.Repeat("x", maxCopyBytes))
-		killIdle(s)
-		edit(t, o.FS, firstSegment, func(b []byte) []byte { b[100] ^= 1; return b })
-		o.BootID = boot
-		if got := lossesOf(openStore(t, o)).unsynced; got != want {
-			t.Errorf("in the %s boot: got a loss = %t, want %t", boot, got, want)
-		}
-	}
-}
