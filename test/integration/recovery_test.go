@@ -20,8 +20,17 @@ import (
 // Recovery keeps the valid batches before a corrupt tail and appends after them.
 func TestRecoveryTruncatesCorruptTail(t *testing.T) {
 	t.Parallel()
+	testCorruptTail(t, storage.FlushOS)
+}
+
+func TestRecoveryReplacesCorruptTailFromTheWAL(t *testing.T) {
+	t.Parallel()
+	testCorruptTail(t, storage.FlushAlways)
+}
+
+func testCorruptTail(t *testing.T, flush storage.Flush) {
 	dir := t.TempDir()
-	b := brokertest.Start(t, withDataDir(dir))
+	b := brokertest.Start(t, withDataDir(dir), func(c *broker.Config) { c.Storage.Flush = flush })
 	p := dial(t, b.Plain)
 	p.newTopic("t")
 	appendMany(t, p, "t", 5, 1000)
@@ -63,6 +72,9 @@ func TestRecoveryTruncatesCorruptTail(t *testing.T) {
 		"a negative offset delta": {inLast(23, 0xff, 0xff, 0xff, 0xfb), 4},
 		"everything":              {make([]byte, len(whole)), 0},
 	} {
+		if flush == storage.FlushAlways {
+			c.left = 5
+		}
 		t.Run(name, func(t *testing.T) {
 			copied := t.TempDir()
 			if err := os.CopyFS(copied, os.DirFS(killed)); err != nil {
