@@ -133,8 +133,6 @@ var storageIncidents = []incident{
 	},
 	{
 		name: "a bad block cuts a segment", place: singleNode,
-		// By default, damage in the last batch looks like a write that was never acknowledged.
-		configure: func(d *drill) { d.addFlags("--log-flush=interval") },
 		cause: func(d *drill) func() {
 			d.Kill()
 			copies, _ := filepath.Glob(filepath.Join(d.DataDir, "wal", "*")) // they would repair the segment
