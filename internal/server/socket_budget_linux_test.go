@@ -93,15 +93,17 @@ func TestGrownBufferShrinksUnderALimitAndLosesNothing(t *testing.T) {
 	eventually(t, "the budget is free", func() bool { return r.value(socketMemory) == 0 })
 }
 
-// holdProduceMemory fills the pool with requests whose handler blocks.
+// holdProduceMemory fills the pool with requests whose handler blocks. They reach it in order, so the holder of the
+// overflow slot is the last.
 func holdProduceMemory(t *testing.T, r *testServer, wrap func(*client) *client) {
 	for r.pools.produce.Stats().Waiting == 0 {
 		before := r.pools.produce.Stats()
-		c, _ := dialServed(t, r, wrap)
+		c, served := dialServed(t, r, wrap)
 		go c.Write(padded(produceKey+"hold", 1<<20-sizeBytes))
-		eventually(t, "the request has memory or waits", func() bool {
+		eventually(t, "the request is served or waits", func() bool {
 			now := r.pools.produce.Stats()
-			return now.Waiting > 0 || now.Used+now.Overflow >= before.Used+before.Overflow+1<<20
+			hasMemory := now.Used+now.Overflow >= before.Used+before.Overflow+1<<20
+			return now.Waiting > 0 || (hasMemory && served.life.serving.Load())
 		})
 	}
 }
