@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
@@ -81,33 +82,74 @@ func TestNothingIsAcknowledgedOrShownBeforeItIsDurable(t *testing.T) {
 	cutPower("ShareFetch", 2, 2, 2)
 }
 
+// hangingFS calls before with the kind of each call that can wait for the disk.
+type hangingFS struct {
+	vfs.FS
+	before func(call string)
+}
+
+func (h hangingFS) Open(name string) (vfs.File, error) {
+	if strings.Contains(name, "/.backup.") { // a scrape reads these
+		h.before("open")
+	}
+	return h.FS.Open(name)
+}
+
+func (h hangingFS) OpenWrite(name string) (vfs.File, error) {
+	h.before("open")
+	f, err := h.FS.OpenWrite(name)
+	if err != nil {
+		return nil, err
+	}
+	return hangingFile{f, h.before}, nil
+}
+
+func (h hangingFS) SyncDir(name string) error {
+	h.before("sync")
+	return h.FS.SyncDir(name)
+}
+
+type hangingFile struct {
+	vfs.File
+	before func(call string)
+}
+
+func (f hangingFile) WriteAt(p []byte, pos int64) (int, error) {
+	f.before("write")
+	return f.File.WriteAt(p, pos)
+}
+
+func (f hangingFile) Sync() error {
+	f.before("sync")
+	return f.File.Sync()
+}
+
 func TestMonitoringAnswersWhileTheDiskHangs(t *testing.T) {
 	t.Parallel()
 	for _, hanging := range []string{"sync", ""} { // the prefix of the calls that hang
-		fs := vfs.NewCrash("/data")
-		b := brokertest.Start(t, onCrashFS(fs, storage.FlushAlways, "boot"))
+		var hangs, hung atomic.Bool
+		resumed := make(chan struct{})
+		resume := sync.OnceFunc(func() { close(resumed) })
+		defer resume()
+		disk := hangingFS{vfs.Memory(), func(call string) {
+			if hangs.Load() && strings.HasPrefix(call, hanging) {
+				hung.Store(true)
+				<-resumed
+			}
+		}}
+		b := brokertest.Start(t, func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk })
 		c := startTxnClient(dial(t, b.Plain), txnV2, "t", "unused", "trimmed", "deleted")
 		c.write("A", "t")
 		c.mustProduce("trimmed", batch(10))
 		c.mustProduce("deleted", batch(10))
 		call[message.OffsetCommitResponse](c.rawClient, 9, offsetCommitOf("g", "t", 0))
-		var hung atomic.Int32
-		resumed := make(chan struct{})
-		resume := sync.OnceFunc(func() { close(resumed) })
-		defer resume()
-		fs.Fail(func(call string) error {
-			if strings.HasPrefix(call, hanging) {
-				hung.Add(1)
-				<-resumed
-			}
-			return nil
-		})
+		hangs.Store(true)
 		send := func(version int16, m codec.Message) {
 			dial(t, b.Plain).send(version, m)
 			time.Sleep(50 * time.Millisecond) // so that it usually has its locks before the next
 		}
 		send(9, produceRequest("trimmed", 1, batch(10)))
-		eventually(t, "a call hangs", func() bool { return hung.Load() > 0 })
+		eventually(t, "a call hangs", hung.Load)
 		send(9, produceRequest("unused", 1, batch(10)))
 		send(9, offsetCommitOf("g", "t", 1))
 		send(9, offsetCommitOf("new", "t", 1))

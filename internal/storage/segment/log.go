@@ -34,6 +34,7 @@ type Log struct {
 	start, end, hw  atomic.Int64
 	rewrites        atomic.Uint64
 	firstUnstable   atomic.Int64                   // see producer.State.Advance
+	appendingSince  atomic.Int64                   // Unix ns; 0 unless an append holds mu
 	checkpointedTo  atomic.Int64                   // the recovery point in the last checkpoint of this process
 	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
 	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded

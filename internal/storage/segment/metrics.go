@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/metric"
@@ -52,7 +54,20 @@ func (s *Store) registerState(reg prometheus.Registerer) {
 		func() float64 { return float64(s.OfflineLogs()) })
 	metric.With(reg).GaugeFunc("kaasd_storage_oldest_unsynced_seconds",
 		"Age of the oldest record that awaits a sync, or 0. Records under log.flush=os await none.",
-		func() float64 { return s.backlog.Age().Seconds() })
+		func() float64 { return s.oldestUnsynced().Seconds() })
 	metric.With(reg).GaugeFunc("kaasd_storage_flush_interval_seconds",
 		"The value of log.flush.interval.ms, in seconds.", s.o.FlushInterval.Seconds)
+}
+
+// oldestUnsynced also counts a batch whose write has not returned, and that the backlog does not know yet.
+func (s *Store) oldestUnsynced() time.Duration {
+	age := s.backlog.Age()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.logs {
+		if since := l.appendingSince.Load(); since != 0 {
+			age = max(age, time.Since(time.Unix(0, since)))
+		}
+	}
+	return age
 }
