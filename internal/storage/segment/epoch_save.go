@@ -15,7 +15,11 @@ import (
 func (s *Store) saveEpochs(logs []*Log) map[*Log]error {
 	var mu sync.Mutex
 	unsaved := map[*Log]error{}
-	forEach(logs, func(l *Log) {
+	threads := flushConcurrency
+	if s.isClosing() {
+		threads = s.bulkSyncs()
+	}
+	forEach(logs, threads, func(l *Log) {
 		if err := l.saveEpochs(); err != nil {
 			mu.Lock()
 			defer mu.Unlock()

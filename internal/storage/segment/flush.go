@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// flushConcurrency is the number of logs that periodic syncs or a shutdown sync at once.
+	// flushConcurrency is the number of logs that periodic syncs take at once.
 	flushConcurrency = 8
 
 	// A flush interval has up to maxFlushPhases phases of at least minFlushPhase each.
@@ -96,8 +96,8 @@ func (f *flusher) flush(phase int) {
 	var wg sync.WaitGroup
 	for writer, logs := range large {
 		wg.Go(func() {
-			forEach(logs, func(l *Log) { l.writeEarly(writer) })
-			forEach(logs, f.syncAlone)
+			forEach(logs, flushConcurrency, func(l *Log) { l.writeEarly(writer) })
+			forEach(logs, flushConcurrency, f.syncAlone)
 		})
 	}
 	f.syncEach(&wg, ready)
@@ -132,7 +132,7 @@ func (f *flusher) commitAll(logs []*Log) {
 		l.flushing.Store(false)
 	}
 	f.store.groups.start(true)
-	forEach(rolled, func(l *Log) { _ = l.sync(false) }) // it logs its errors
+	forEach(rolled, flushConcurrency, func(l *Log) { _ = l.sync(false) }) // it logs its errors
 	for _, r := range rounds {
 		select {
 		case <-r.done:
@@ -149,7 +149,7 @@ func (f *flusher) syncEach(wg *sync.WaitGroup, all []*Log) {
 		byTenant[key] = append(byTenant[key], l)
 	}
 	for _, logs := range byTenant {
-		wg.Go(func() { forEach(logs, f.syncAlone) })
+		wg.Go(func() { forEach(logs, flushConcurrency, f.syncAlone) })
 	}
 }
 
@@ -169,10 +169,10 @@ func (f *flusher) syncAlone(l *Log) {
 	_ = l.sync(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
 }
 
-// forEach calls do for up to flushConcurrency logs at once.
-func forEach(logs []*Log, do func(*Log)) {
+// forEach calls do for several logs at once.
+func forEach(logs []*Log, threads int, do func(*Log)) {
 	var g errgroup.Group
-	g.SetLimit(flushConcurrency)
+	g.SetLimit(threads)
 	for _, l := range logs {
 		g.Go(func() error {
 			do(l)

@@ -64,7 +64,7 @@ func (r *recovery) rewriteSegment(seg *segment, w *scanner, pos int64) error {
 func (r *recovery) rewriteTopicID() error {
 	m := r.l.checkpointed
 	synced := m != nil && m.recoveryPoint > 0
-	if !r.l.store.live || !r.st.dirExists || synced {
+	if !r.l.store.live || !r.hadID || synced {
 		return nil
 	}
 	file, err := r.fs.OpenWrite(path.Join(r.dir, metadataFile))

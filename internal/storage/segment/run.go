@@ -69,11 +69,17 @@ func (s *Store) close() {
 	close(s.closed)
 }
 
+// bulkSyncs returns how many logs are synced at once in a shutdown or a recovery, when no client needs the disk.
+// Concurrent syncs share its flushes. With 16, 2,000 new logs took over 30 s on a disk with flushes of 30 ms.
+// Each needs two descriptors.
+func (s *Store) bulkSyncs() int { return max(min(s.o.MaxOpenSegments/2, 256), s.o.FlushThreads) }
+
 // stop syncs and closes all logs. It writes the clean shutdown marker only if none
 // failed.
 func (s *Store) stop() error {
+	s.syncs.Resize(s.bulkSyncs())
 	var g errgroup.Group
-	g.SetLimit(max(s.o.FlushThreads, flushConcurrency))
+	g.SetLimit(s.bulkSyncs())
 	for _, l := range s.all() {
 		g.Go(func() error { return l.shutdown() })
 	}

@@ -32,7 +32,7 @@ func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 			seg.logPath, pos, r.end, reason, r.l.store.restoreAdvice(r.l.tp))
 	}
 	lost := sizeOf(r.list[i:]) - pos
-	replaced := r.walReplaces(lost)
+	replaced := r.walReplaces(i, pos)
 	// The truncation removes the evidence, and a crash may follow it.
 	if err := r.noteLostWrites(seg, reason, replaced); err != nil {
 		return err

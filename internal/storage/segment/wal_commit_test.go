@@ -457,3 +457,27 @@ func TestLogsInTheWALStayWithinTheDescriptors(t *testing.T) {
 		stop(t, s)
 	})
 }
+
+// The syncs overlap without a limit here, as those of a disk do while they share its flushes.
+func TestManyNewLogsStopAndRecoverInFewFlushes(t *testing.T) {
+	const flush = 30 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		fsys := &hookFS{FS: c}
+		o := alwaysOptions(fsys)
+		o.MaxOpenSegments, o.OpenSegmentsHardLimit = 4096, 0
+		s := openStore(t, o)
+		commitAll(t, openTopicOf(t, s, limitedLedger(), "orders", 1000, alwaysConfig()), "first")
+		cut := &hookFS{FS: c.AfterPowerCut(0)}
+		fsys.set(slowSyncs(flush))
+		cut.set(slowSyncs(flush))
+		o.FS = cut
+		for name, step := range map[string]func(){"stop": func() { stop(t, s) }, "recovery": func() { killIdle(openStore(t, o)) }} {
+			start := time.Now()
+			step()
+			if got := time.Since(start) / flush; got > 20 {
+				t.Errorf("the %s took %d flushes in a row, want at most 20", name, got)
+			}
+		}
+	})
+}

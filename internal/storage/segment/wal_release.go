@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 )
 
 const (
@@ -14,6 +15,8 @@ const (
 	// A release syncs one log at a time, which leaves the disk's queue to the commits. From hurryFrom on,
 	// the WAL is about to run out, and it syncs flushConcurrency logs.
 	hurryFrom = 0.8
+	// It also does after hurryAfter. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
+	hurryAfter = 2 * time.Second
 )
 
 // walLog is a Log as the WAL sees it.
@@ -58,10 +61,12 @@ func (s *Store) releaseLocked() {
 		logs = append(logs, l.(walLog).Log)
 	}
 	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(a.serial, b.serial) })
+	start := time.Now()
+	hurries := func() bool { return w.Fill() >= hurryFrom || time.Since(start) > hurryAfter }
 	var wg sync.WaitGroup
 	synced, running := make(chan struct{}, flushConcurrency), 0
 	for _, l := range logs {
-		for running == flushConcurrency || running > 0 && w.Fill() < hurryFrom {
+		for running == flushConcurrency || running > 0 && !hurries() {
 			<-synced
 			running--
 		}

@@ -191,8 +191,9 @@ func (r *recovery) continuing() []wal.Copy {
 	return r.l.copies[i:]
 }
 
-// walReplaces reports whether the replay will append at least as many bytes as a truncation removes.
-func (r *recovery) walReplaces(bytes int64) bool {
+// walReplaces reports whether the replay will put back all that a truncation at pos in segment i removes,
+// apart from final zeros.
+func (r *recovery) walReplaces(i int, pos int64) bool {
 	end := r.end
 	for _, c := range r.continuing() {
 		if c.Base > end || c.Next <= end {
@@ -204,10 +205,16 @@ func (r *recovery) walReplaces(bytes int64) bool {
 		}
 		for b := range batchesFrom(data, end) {
 			end = b.NextOffset()
-			bytes -= b.Size()
+			pos += b.Size()
 		}
 	}
-	return end > r.end && bytes <= 0
+	for _, seg := range r.list[i:] {
+		if zeros, _ := r.allZeros(seg, max(pos, 0)); !zeros {
+			return false
+		}
+		pos -= seg.size.Load()
+	}
+	return end > r.end
 }
 
 // batchesFrom yields those batches of a copy that continue a log at the offset end, up to the first
@@ -300,9 +307,10 @@ func (r *recovery) segmentForCopy(starts bool) (*segment, error) {
 		}
 		r.st.pending = append(r.st.pending, sealed{last, last.live, nil})
 	}
-	if err := r.addSegment(r.end); err != nil {
+	if err := r.addUnsyncedSegment(r.end); err != nil {
 		return nil, err
 	}
+	r.st.dirDirty = true
 	r.replayed = r.list[len(r.list)-1]
 	return r.replayed, nil
 }

@@ -261,6 +261,7 @@ func cutFiles(t *testing.T, c *vfs.Crash) []string {
 func TestReplacedTailIsNoLoss(t *testing.T) {
 	for name, tear := range map[string]func([]byte) []byte{
 		"short": func(b []byte) []byte { return b[:len(b)-10] },
+		"zeros": func(b []byte) []byte { return append(b[:100], make([]byte, 5000)...) },
 		"hole":  func(b []byte) []byte { clear(b[100:170]); return b },
 	} {
 		c := killedWithCopies(t).AfterKill()

@@ -82,10 +82,12 @@ func (n *thinNode) mustProduce(count int, value string) {
 func (n *thinNode) failSync(end func()) {
 	t := n.t
 	harness.Run(t, harness.Command("sync", "--file-system", n.volume.Dir))
-	var pool unix.Statfs_t
-	harness.Must(t, unix.Statfs(n.pool, &pool))
 	filler := filepath.Join(n.pool, "filler")
-	harness.Run(t, harness.Command("fallocate", "--length", fmt.Sprint(pool.Bavail*uint64(pool.Bsize)), filler))
+	harness.Eventually(t, func() error { // a periodic commit can take some of the free space meanwhile
+		var pool unix.Statfs_t
+		harness.Must(t, unix.Statfs(n.pool, &pool))
+		return harness.Command("fallocate", "--length", fmt.Sprint(pool.Bavail*uint64(pool.Bsize)), filler).Run()
+	})
 
 	client := newClient(t, n.Address)
 	var producer sync.WaitGroup
