@@ -45,6 +45,7 @@ type Log struct {
 	deleted         atomic.Bool                    // set with syncMu and mu
 	dirty           atomic.Bool                    // in Store.dirty
 	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
+	writingCopied   atomic.Bool                    // see writeCopied
 	retentionQueued atomic.Bool                    // in Store.rolled
 
 	waiters storage.WaiterSet

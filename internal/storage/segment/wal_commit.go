@@ -287,6 +287,7 @@ func (g *groupCommit) commit() {
 			})
 		}
 		l.commit.finish(l, nil)
+		l.writeCopied(c.to)
 	}
 }
 

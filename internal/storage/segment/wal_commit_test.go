@@ -481,3 +481,15 @@ func TestManyNewLogsStopAndRecoverInFewFlushes(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeCommitDoesNotWaitForEarlierCopies(t *testing.T) {
+	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
+		logs := d.topic("orders", 1, storage.FlushAlways)
+		for range 500 {
+			commitAll(d.t, logs, strings.Repeat("x", 16_000))
+		}
+		start := time.Now()
+		commitAll(d.t, logs, strings.Repeat("x", maxCopyBytes))
+		d.atMost("its commit", time.Since(start), 25*time.Millisecond) // 8 MB take 133 ms
+	})
+}

@@ -17,6 +17,11 @@ const (
 	hurryFrom = 0.8
 	// It also does after hurryAfter. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
 	hurryAfter = 2 * time.Second
+
+	// A log's copied batches are written to its own file from maxCopiedUnwritten on. Its next sync would otherwise
+	// have megabytes to write, and a larger commit waits for that. On a volume of 125 MB/s, this lowers the p99 of
+	// 16 KiB batches from 60 to 20 ms. With 2 MiB it stays at 47.
+	maxCopiedUnwritten = 512 << 10
 )
 
 // walLog is a Log as the WAL sees it.
@@ -28,6 +33,17 @@ func (l walLog) SyncedTo() (offset int64, offline bool) {
 	}
 	offline = l.failed.Load() != nil // first, so that the offset is final
 	return l.commit.syncedEnd.Load(), offline
+}
+
+// writeCopied begins an early write if one is due after a commit through the WAL.
+func (l *Log) writeCopied(to position) {
+	if to.size-to.seg.writtenTo() < maxCopiedUnwritten || !l.takesTurns() || l.writingCopied.Swap(true) {
+		return
+	}
+	l.store.spawn(func() {
+		defer l.writingCopied.Store(false)
+		l.writeEarly(l.owner())
+	})
 }
 
 // releaseIfShort begins a release if the WAL needs one.
