@@ -256,7 +256,7 @@ func (x trial) load() int64 {
 		return wholeMachine
 	case x.rate() > 10e6, x.neighbor == steady:
 		return 3
-	case x.rate() > 3e6:
+	case x.rate() > 3e6, x.size >= 300, x.library == "librdkafka", x.library == "java": // those have a thread for each client
 		return 2
 	}
 	return 1
