@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/signal"
 	"slices"
 	"strings"
@@ -49,8 +50,9 @@ of each mechanism that the user has, unless --mechanism selects one.` + userTarg
 	c.Long = `Manage users in a credentials file or through the Kafka API.` + userTargetHelp + `
 
 A new file gets mode 0600. An existing file keeps its mode, owner, field order
-and unknown fields. Concurrent commands wait up to 5 s for each other. A write
-by another program is detected up to the final rename.`
+and unknown fields. A repeated password or quota leaves it untouched. Concurrent
+commands wait up to 5 s for each other. A write by another program is detected
+up to the final rename.`
 	return c
 }
 
@@ -62,7 +64,8 @@ type userEdit struct {
 	wait   waitFlags
 	add    bool
 
-	restricted bool
+	restricted   bool
+	keepExisting bool
 
 	fileFlags clientFileFlags
 	file      *handover.File // nil unless fileFlags ask for a client file
@@ -77,6 +80,7 @@ func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	u.fileFlags.add(c)
 	if add {
 		c.Flags().BoolVar(&u.restricted, "restricted", false, "give this member of a tenant only what ACLs allow")
+		c.Flags().BoolVar(&u.keepExisting, "keep-existing", false, "do nothing if the credentials file has the user, or its client file exists")
 	}
 	return c
 }
@@ -137,6 +141,9 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 		return exit.Usagef("--restricted needs --bootstrap-server, --command-config or --profile " +
 			"(for a user of the credentials file, first run kaasd tenant set --restricted)")
 	}
+	if u.keepExisting && api {
+		return exit.Usagef("--keep-existing works only with a credentials file")
+	}
 	if err := u.selectClientFile(c, name, api); err != nil {
 		return err
 	}
@@ -144,17 +151,47 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 	if api {
 		return u.editThroughAPI(c, name)
 	}
-	return u.editFile(c, name)
-}
-
-func (u *userEdit) editFile(c *cobra.Command, name string) error {
-	var endpoint *client.HTTP
 	path, err := u.credentialsPath(u.target.file)
-	if err == nil && u.wait.enabled {
-		endpoint, err = u.httpClient(u.target.http)
-	}
 	if err != nil {
 		return err
+	}
+	if u.keepExisting && u.wasAdded(path, name) {
+		if u.json() {
+			return u.printJSON(userEditResult{Username: name, Action: "kept", File: path})
+		}
+		u.note("%s was added before, so nothing is changed", name)
+		return nil
+	}
+	return u.editFile(c, path, name)
+}
+
+// wasAdded also counts a client file without an entry, because a user who was removed must not return.
+func (u *userEdit) wasAdded(path, name string) bool {
+	if u.file != nil && u.file.Stdout == nil {
+		if _, err := os.Lstat(u.file.Path); err == nil {
+			return true
+		}
+	}
+	return fileUser(path, name) != nil
+}
+
+// keepsPassword reports whether change only repeats the password of old. If the Kafka API has set
+// another one, the entry has to change, which deletes that.
+func (u *userEdit) keepsPassword(ctx context.Context, path string, old *credstore.User, change credstore.Change, password string) bool {
+	if old == nil || change.Scram == nil || !old.StoresPassword(change.Scram.Mechanism, password) {
+		return false
+	}
+	users, _ := u.brokerUsers(ctx, &u.target, path, old.Username)
+	return len(namesWithSource(users, fromAPI.name)) == 0
+}
+
+func (u *userEdit) editFile(c *cobra.Command, path, name string) (err error) {
+	var endpoint *client.HTTP
+	if u.wait.enabled {
+		endpoint, err = u.httpClient(u.target.http)
+		if err != nil {
+			return err
+		}
 	}
 	again := fmt.Sprintf("kaasd user set --generate --file %s -- %s", textfile.ShellQuote(path), textfile.ShellQuote(name))
 	if err := u.guardGeneratedPassword(again); err != nil {
@@ -177,6 +214,10 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 	if !u.add {
 		old = fileUser(path, name)
 	}
+	samePassword := u.keepsPassword(c.Context(), path, old, change, password)
+	if samePassword {
+		change.Scram = old.Scram
+	}
 	if err := editCredentials(path, u.add, func(d *credstore.Document) error { return edit(d, name, change) }); err != nil {
 		if errors.Is(err, credstore.ErrUnknownUser) {
 			u.noteCredentialsOfUnknownUser(c.Context(), &u.target, path, name)
@@ -192,7 +233,7 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 	if change.Scram != nil || change.TLSCN != "" || change.ServiceAccount != nil {
 		others = u.noteOtherCredentials(c.Context(), &u.target, path, name, action)
 	}
-	if change.Scram != nil && !u.add {
+	if change.Scram != nil && !u.add && !samePassword {
 		u.noteChangedPassword(name)
 	}
 	u.noteReplacedLogin(old, change)
@@ -244,7 +285,7 @@ func (u *userEdit) printUser(result any, summary, password string) error {
 
 type userEditResult struct {
 	Username string             `json:"username"`
-	Action   string             `json:"action"` // added, changed or removed
+	Action   string             `json:"action"` // added, kept, changed or removed
 	File     string             `json:"file"`
 	Quotas   map[string]float64 `json:"quotas,omitempty"`   // 0 means removed
 	Password string             `json:"password,omitempty"` // only with --generate

@@ -63,8 +63,8 @@ func parseDocument(data []byte) (*Document, error) {
 	return d, nil
 }
 
-// text returns the file as UTF-8, indented by two spaces.
-func (d *Document) text() ([]byte, error) {
+// compact returns the file without white space.
+func (d *Document) compact() []byte {
 	users := []byte{'['}
 	for i, u := range d.users {
 		if i > 0 {
@@ -74,7 +74,14 @@ func (d *Document) text() ([]byte, error) {
 	}
 	d.top.set("users", append(users, ']'))
 	var b bytes.Buffer
-	if err := json.Indent(&b, d.top.text(), "", "  "); err != nil {
+	json.Compact(&b, d.top.text()) // every value is valid JSON
+	return b.Bytes()
+}
+
+// text returns the file as UTF-8, indented by two spaces.
+func (d *Document) text() ([]byte, error) {
+	var b bytes.Buffer
+	if err := json.Indent(&b, d.compact(), "", "  "); err != nil {
 		return nil, err
 	}
 	b.WriteByte('\n')

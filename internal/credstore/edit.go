@@ -55,7 +55,7 @@ func editLocked(path, target string, create bool, change func(*Document) error) 
 		return err
 	}
 	after, err := edited(path, before, change)
-	if err != nil {
+	if err != nil || bytes.Equal(before, after) {
 		return err
 	}
 	return replace(target, before, after)
@@ -79,8 +79,12 @@ func edited(path string, before []byte, change func(*Document) error) ([]byte, e
 	if err != nil {
 		return nil, inFile(path, err)
 	}
+	unchanged := d.compact()
 	if err := change(d); err != nil {
 		return nil, err
+	}
+	if !isEmpty(before) && bytes.Equal(d.compact(), unchanged) {
+		return before, nil // with its own layout
 	}
 	return d.text()
 }

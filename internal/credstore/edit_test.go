@@ -363,3 +363,24 @@ func FuzzEdit(f *testing.F) {
 		}
 	})
 }
+
+func TestStoresPasswordOnlyInTheCurrentForm(t *testing.T) {
+	for _, c := range []struct {
+		name, salt string
+		iterations int
+		want       bool
+	}{
+		{"current", "salt", kafka.ScramIterations, true},
+		{"binary salt", "\xff\xfe", kafka.ScramIterations, false},
+		{"fewer iterations", "salt", 4096, false},
+	} {
+		keys, err := kafka.NewScramCredential(kafka.ScramSHA512, "pw", []byte(c.salt), c.iterations)
+		if err != nil {
+			t.Fatal(err)
+		}
+		u := &User{Scram: &keys}
+		if got := u.StoresPassword(kafka.ScramSHA512, "pw"); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"math/big"
+	"reflect"
+	"unicode/utf8"
 
 	"kaasd/internal/kafka"
 )
@@ -14,6 +16,15 @@ func NewScram(m kafka.ScramMechanism, password string) (kafka.ScramCredential, e
 		return kafka.ScramCredential{}, errors.New("the password is empty")
 	}
 	return kafka.NewScramCredential(m, password, kafka.NewScramSalt(), kafka.ScramIterations)
+}
+
+// StoresPassword reports whether the user's only credential is one that NewScram could return.
+func (u *User) StoresPassword(m kafka.ScramMechanism, password string) bool {
+	if u.Scram == nil || u.HasPlainPassword() || !utf8.Valid(u.Scram.Salt) { // some clients need a salt of text
+		return false
+	}
+	derived, err := kafka.NewScramCredential(m, password, u.Scram.Salt, kafka.ScramIterations)
+	return err == nil && reflect.DeepEqual(derived, *u.Scram)
 }
 
 // passwordLetters omits characters that are easily confused.
