@@ -1,21 +1,43 @@
-# kaasd and a Prometheus that scrapes it and evaluates its rules.
+# kaasd with the users admin and alice, and a Prometheus that scrapes it and evaluates its rules.
+# The first start generates both passwords. See the README.
 #   make image && docker compose -f deploy/compose/compose.yaml up
+x-kaasd: &kaasd
+  image: kaasd:latest
+  pull_policy: never
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges:true]
+  working_dir: /srv/kaasd
+  environment:
+    KAASD_LISTENERS: SASL_PLAINTEXT://:9092
+    KAASD_CREDENTIALS_FILE: /srv/kaasd/credentials.json
+  volumes:
+    - users:/srv/kaasd
+    - kaasd-data:/var/lib/kaasd
+
 services:
-  kaasd:
-    image: kaasd:latest
+  add-admin:
+    <<: *kaasd
     build:
       context: ../..
+    command: user add admin --generate --keep-existing --client-address SASL_PLAINTEXT://localhost:9092
+    healthcheck: {disable: true}
+  add-alice:
+    <<: *kaasd
+    command: user add alice --generate --keep-existing --client-address SASL_PLAINTEXT://localhost:9092
+    healthcheck: {disable: true}
+  kaasd:
+    <<: *kaasd
+    container_name: kaasd
+    depends_on:
+      add-admin: {condition: service_completed_successfully}
+      add-alice: {condition: service_completed_successfully}
     restart: unless-stopped
     stop_grace_period: 35s # longer than shutdown.timeout
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: [no-new-privileges:true]
     # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
     ports:
       - "127.0.0.1:9092:9092"
       - "127.0.0.1:9404:9404"
-    volumes:
-      - kaasd-data:/var/lib/kaasd
   prometheus:
     image: prom/prometheus:latest
     restart: unless-stopped
@@ -28,6 +50,8 @@ services:
     volumes:
       - prometheus:/prometheus
       - ../prometheus:/etc/prometheus:ro
+
 volumes:
+  users: # credentials.json, and a client file for each user
   kaasd-data:
   prometheus:

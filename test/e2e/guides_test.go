@@ -3,11 +3,14 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	"kaasd/test/harness"
 	"kaasd/test/soak"
@@ -159,6 +162,83 @@ func TestGuides(t *testing.T) {
 			runGuide(t, longRun.ReplaceAllString(script, "--duration 3s"), guide.want...)
 		})
 	}
+}
+
+// dockerShell stands in for Docker, with a directory as the volume. The package docker has a real engine.
+const dockerShell = `make() { mkdir -p volume; }
+docker() {
+  cd volume
+  case $1 in
+  compose) %s kaasd start --data-dir data ;;
+  cp) command cp "${2#kaasd:/srv/kaasd/}" "../$3" ;;
+  exec) "${@:3}" ;;
+  esac
+  cd ..
+}
+`
+
+// composeUp returns what the README's compose file runs before the broker, in the broker's environment.
+func composeUp(t *testing.T) string {
+	text, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/compose/compose.yaml"))
+	harness.Must(t, err)
+	var compose struct {
+		Services map[string]struct {
+			Command     any
+			Environment map[string]string
+			DependsOn   map[string]any `yaml:"depends_on"`
+		}
+	}
+	harness.Must(t, yaml.Unmarshal(text, &compose))
+	broker := compose.Services["kaasd"]
+	var up strings.Builder
+	for name, value := range broker.Environment {
+		fmt.Fprintf(&up, "export %s=%s\n", name, value)
+	}
+	for name := range broker.DependsOn {
+		fmt.Fprintf(&up, "kaasd %s\n", compose.Services[name].Command)
+	}
+	return strings.ReplaceAll(up.String(), "/srv/kaasd", ".")
+}
+
+// repeatLast repeats a script's last line until a check passes. On a busy machine, one run may stay below its quota.
+func repeatLast(script, check string) string {
+	lines := strings.Split(strings.TrimSpace(script), "\n")
+	return "until " + check + "; do " + lines[len(lines)-1] + "; done\n"
+}
+
+func TestThrottleOfREADME(t *testing.T) {
+	t.Parallel()
+	block := func(text string) string {
+		return regexp.MustCompile(`--duration \d+s`).ReplaceAllString(harness.ShellBlock(t, "README.md", text), "--duration 3s")
+	}
+	walk := block("docker compose")
+	if commands := strings.Count(walk, "\n") - strings.Count(walk, "\\\n"); commands > 5 {
+		t.Errorf("got %d commands, want at most 5", commands)
+	}
+	t.Run("compose", func(t *testing.T) {
+		t.Parallel()
+		setting := regexp.MustCompile("`(KAASD_\\w+): (\\w+)`").FindStringSubmatch(readGuide(t, "README#Throttle a client"))
+		if setting == nil {
+			t.Fatal("the README names no setting for Kafka's rules")
+		}
+		metrics := harness.FreeAddress()
+		prometheus := harness.RunPrometheus(t, metrics)
+		const restart = `docker compose; echo "after a restart: $(kaasd quota describe --command-config admin.properties)"` + "\n"
+		script := "export KAASD_HTTP_LISTEN=" + metrics + "\n" + realKafkaConfigs + fmt.Sprintf(dockerShell, composeUp(t)) + walk +
+			repeatLast(walk, fmt.Sprintf("curl -s %s/api/v1/query --data-urlencode 'query=%s > 0' | grep alice",
+				prometheus.Address, harness.GraphOfREADME(t))) +
+			restart + "export " + setting[1] + "=" + setting[2] + "\n" + walk + restart
+		runGuide(t, script, `"quota":"produce","user":"alice"`,
+			`(?s)after a restart: [^\n]*\n[^\n]*was added before.*after a restart: [^\n]*\n[^\n]*alice +1 MiB/s`)
+	})
+	t.Run("without Docker", func(t *testing.T) {
+		t.Parallel()
+		configs := regexp.MustCompile(`kafka-configs.sh .*\\\n.*\n`).FindString(walk)
+		produce, read, _ := strings.Cut(block("localhost:9404/metrics"), "\n")
+		throttled := repeatLast(produce, strings.TrimSpace(read)+" | grep -v ' 0$'")
+		runGuide(t, realKafkaConfigs+block("kaasd user add admin")+configs+throttled,
+			`(?m)^kaasd_quota_entity_throttle_seconds_total\{.*user="alice"\} [0.]*[1-9]`)
+	})
 }
 
 // Kafka's tool must set the same quotas as the page's kaasd commands, which TestQuotaTutorialOutput

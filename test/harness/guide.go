@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -32,19 +33,16 @@ func CodeBlock(t testing.TB, page, language, text string) string {
 	return ""
 }
 
-// ShellSection returns all shell blocks of a page's section, whose heading begins with "## ".
-func ShellSection(t testing.TB, page, heading string) string {
+// GraphOfREADME returns the expression in the README's link to Prometheus.
+func GraphOfREADME(t testing.TB) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(Root(), page))
+	content, err := os.ReadFile(filepath.Join(Root(), "README.md"))
 	Must(t, err)
-	_, section, _ := strings.Cut(string(content), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var script strings.Builder
-	for _, match := range codeBlocks("sh").FindAllStringSubmatch(section, -1) {
-		script.WriteString(match[1])
+	match := regexp.MustCompile(`\(http://localhost:9090/graph\?g0\.expr=([^&]+)`).FindSubmatch(content)
+	if match == nil {
+		t.Fatal("the README has no link to a graph")
 	}
-	if script.Len() == 0 {
-		t.Fatalf("%s has no commands under %q", page, heading)
-	}
-	return script.String()
+	expr, err := url.QueryUnescape(string(match[1]))
+	Must(t, err)
+	return expr
 }

@@ -16,7 +16,7 @@ import (
 // Prometheus is a Prometheus server.
 type Prometheus struct {
 	*Process
-	address string
+	Address string // host:port
 }
 
 const prometheusConfig = `global: {scrape_interval: 1s, evaluation_interval: 5s}
@@ -42,7 +42,7 @@ func RunPrometheus(t testing.TB, targets ...string) *Prometheus {
 
 // Query evaluates an expression at the present time.
 func (p *Prometheus) Query(expr string) (model.Vector, error) {
-	return Query(p.address, url.Values{"query": {expr}})
+	return Query(p.Address, url.Values{"query": {expr}})
 }
 
 // Query calls the instant query API of Prometheus or VictoriaMetrics at a host:port.

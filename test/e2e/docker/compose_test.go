@@ -69,18 +69,6 @@ func (compose project) kill(t *testing.T, victim string, brokers, addresses []st
 	awaitHealthy(t, container)
 }
 
-func testComposeSingleNode(t *testing.T, compose project) {
-	compose.up(t, "kaasd")
-	produce(t, localBroker, "kept")
-	produceFromContainer(t, compose.network(t, "kaasd"), "kaasd:9092")
-	await(t, `,"1"]`, "curl", "-fsS", "http://localhost:9090/api/v1/query?query=kaasd_ready")
-	expect(t, run(t, "curl", "-fsS", "http://localhost:9090/api/v1/rules"), `"type":"alerting"`)
-
-	compose.down(t, "kaasd")
-	compose.up(t, "kaasd")
-	expectRecords(t, localBroker, "kept")
-}
-
 func testComposeCluster(t *testing.T, compose project) {
 	brokers := []string{"kaasd-1", "kaasd-2", "kaasd-3"}
 	addresses := []string{"127.0.0.1:19092", "127.0.0.1:29092", "127.0.0.1:39092"}

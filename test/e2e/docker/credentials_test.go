@@ -3,7 +3,6 @@
 package docker
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,23 +12,48 @@ import (
 
 const scrape = "curl -fsS localhost:9404/metrics"
 
-func containerOfREADME(t *testing.T) string {
+func containerWithUsers(t *testing.T) string {
 	t.Helper()
-	return harness.ShellSection(t, "README.md", "Throttle a client with Kafka's tools")
+	return harness.ShellBlock(t, "docs/install.md", `"$PWD/users:/users"`)
 }
 
+// testREADME follows the README from the clone to the graph, and then across a restart with each quota model.
 func testREADME(t *testing.T) {
 	c := newCheckout(t)
-	removeAfter(t, "kaasd")
-	output := c.run(containerOfREADME(t))
-	t.Log(output)
-	throttled := regexp.MustCompile(`throttle_seconds_total\{.*"alice".*\} [0.]*[1-9]`)
-	if !throttled.MatchString(output) {
-		t.Error("the metrics show no throttle of alice")
-	}
-	expect(t, c.run("kaasd quota resolve --user alice"), "1 MiB/s")
+	c.run("export COMPOSE_FILE=deploy/compose/compose.yaml")
+	loadServiceImages(t, "deploy/compose/compose.yaml")
+	c.removeProjectAfter()
+	walk := harness.ShellBlock(t, "README.md", "docker compose")
+	t.Log(c.run(walk))
+	expect(t, processStatus(t, "kaasd"), "Uid:\t65532\t65532", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1")
+	await(t, `"user":"alice"`, "curl", "-fsS", "localhost:9090/api/v1/query", "--data-urlencode", "query="+harness.GraphOfREADME(t)+" > 0")
+	expect(t, run(t, "curl", "-fsS", "localhost:9090/api/v1/rules"), `"type":"alerting"`)
+	expect(t, strings.ToLower(run(t, "curl", "-fsS", "localhost:9404/ui/")), "<html")
+	docker(t, "run", "--rm", "--network=compose_default", "--volumes-from=kaasd", "kaasd:latest", "perf", "produce",
+		"--bootstrap-server=kaasd:9092", "--command-config=/srv/kaasd/alice.properties", "--topic=inside", "--bytes=1KiB")
 
-	// bob has no override. His producer sends up to ten records of 50 kB a second.
+	// The copied login also shows that the passwords stay.
+	quotasAfterRestart := func() string {
+		c.run("docker compose down; docker compose up -d")
+		awaitReady(t, "kaasd")
+		return c.run("kaasd quota describe --command-config admin.properties")
+	}
+	if got := quotasAfterRestart(); strings.Contains(got, "alice") {
+		t.Errorf("got %s, want no quota after a restart", got)
+	}
+	expect(t, c.run("kaasd topic list --command-config admin.properties"), "orders")
+	c.run(`sed -i 's/^  environment:/&\n    KAASD_QUOTA_MODEL: kafka/' $COMPOSE_FILE`)
+	c.run(strings.Replace(walk, "--duration 30s", "--duration 1s", 1))
+	expect(t, quotasAfterRestart(), "alice")
+}
+
+func testUsersInOwnDirectory(t *testing.T) {
+	c := newCheckout(t)
+	removeAfter(t, "kaasd")
+	c.run(containerWithUsers(t))
+	expect(t, c.run("kaasd quota resolve --user alice"), "2 MiB/s")
+
+	// bob's producer sends up to ten records of 50 kB a second.
 	c.run("kaasd user add bob --generate --produce 7000000 --file users/credentials.json --wait " +
 		"--client-address SASL_PLAINTEXT://localhost:9092 --client-format librdkafka")
 	producer, err := harness.Start(harness.Command(harness.Cache("venv/bin/python"),
@@ -60,15 +84,15 @@ func testREADME(t *testing.T) {
 }
 
 // An ordinary user starts the container, and root saves and restores it.
-func testRestoreOfREADME(t *testing.T) {
+func testRestoreOfContainer(t *testing.T) {
 	c := newCheckout(t)
 	removeAfter(t, "kaasd")
 	recipe := func(text string) string {
 		return strings.ReplaceAll(steps(t, "docs/backup.md", text), "/mnt/backups", c.dir)
 	}
-	readme := "id() { echo 1000; }\n" + containerOfREADME(t)
+	container := "id() { echo 1000; }\n" + containerWithUsers(t)
 	c.run("docker volume rm -f kaasd-records; install -d -o 1000 -g 1000 users")
-	c.run(readme)
+	c.run(container + "docker exec kaasd kaasd perf produce --topic orders --bytes 1MiB --command-config alice.properties")
 	const read = "kaasd topic consume orders --command-config alice.properties >records; wc -l <records; sort records | cksum"
 	want := c.run("cp users/alice.properties .\n" + read)
 	if strings.HasPrefix(want, "0\n") {
@@ -78,7 +102,7 @@ func testRestoreOfREADME(t *testing.T) {
 	c.run(recipe("backup /saved/data"))
 	c.run("docker rm -f kaasd; docker volume rm kaasd-records; rm -r users")
 	c.run(recipe("--data-dir /saved/data"))
-	start, _, _ := strings.Cut(readme, "docker exec")
+	start, _, _ := strings.Cut(container, "docker exec")
 	c.run(start)
 	awaitReady(t, "kaasd")
 	equal(t, "count and checksum of the records", c.run(read), want)

@@ -5,7 +5,6 @@ package docker
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"kaasd/test/harness"
@@ -48,19 +47,13 @@ func TestDocker(t *testing.T) {
 	t.Run("CI service", testCIService)
 	t.Run("mapped port", testMappedPort)
 
-	files, err := filepath.Glob(harness.Root() + "/deploy/compose/*.yaml")
+	// TestDockerTeams runs the other compose files.
+	files, err := filepath.Glob(harness.Root() + "/deploy/compose/cluster*.yaml")
 	harness.Must(t, err)
 	for _, file := range files {
-		if strings.HasPrefix(filepath.Base(file), "teams") {
-			continue // see TestDockerTeams
-		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			loadServiceImages(t, file)
-			if strings.HasPrefix(filepath.Base(file), "cluster") {
-				testComposeCluster(t, newProject(t, file))
-			} else {
-				testComposeSingleNode(t, newProject(t, file))
-			}
+			testComposeCluster(t, newProject(t, file))
 		})
 	}
 }

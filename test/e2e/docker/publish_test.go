@@ -171,10 +171,10 @@ func testPublishRelease(t *testing.T) {
 		}
 	}
 
-	t.Run("README", func(t *testing.T) {
+	t.Run("container", func(t *testing.T) {
 		docker(t, "pull", registry+"/kaasd")
 		docker(t, "tag", registry+"/kaasd", "kaasd:latest")
-		testREADME(t)
+		testUsersInOwnDirectory(t)
 	})
 	t.Run("chart", func(t *testing.T) { testPublishedChart(t, registry, version) })
 }

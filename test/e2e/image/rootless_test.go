@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -38,7 +37,7 @@ runtime = "runc"
 events_logger = "file"
 `
 
-// testRootless follows the README and the guides with rootless Podman.
+// testRootless follows the guides with rootless Podman.
 func testRootless(t *testing.T) {
 	soak.Only(t)
 	if os.Getenv(unprivileged) != "" {
@@ -52,29 +51,24 @@ func testRootless(t *testing.T) {
 	write(t, home+"/.config/containers/containers.conf", rootlessConf)
 	write(t, home+"/.config/containers/storage.conf", "[storage]\ndriver = 'vfs'\n")
 	write(t, home+"/bin/docker", "#!/bin/sh\nexec podman \"$@\"\n")
-	write(t, home+"/bin/make", "#!/bin/sh\n")
-	write(t, home+"/bin/kafka-configs.sh", "#!/bin/sh\ngrep -q admin users/admin.properties\n") // the user can read the login
 
-	readme := harness.ShellSection(t, "README.md", "Throttle a client with Kafka's tools")
-	start := regexp.MustCompile(`(?s)docker run .*?kaasd:latest\n`)
-	rootless := harness.ShellBlock(t, "docs/install.md", "--user 0:0")
-	likeREADME := strings.NewReplacer("--user 0:0", `--user "$(id -u):$(id -g)"`, `:z"`, `"`).Replace(start.FindString(rootless))
-	if likeREADME != start.FindString(readme) {
-		t.Errorf("the installation guide's container differs from the README's in more than its user:\n%s", rootless)
-	}
+	container := harness.ShellBlock(t, "docs/install.md", `"$PWD/users:/users"`)
+	rootless := strings.Replace(container, `--user "$(id -u):$(id -g)"`, "--user 0:0", 1)
+	start, _, _ := strings.Cut(rootless, "docker exec")
 	recipe := func(text string) string {
 		return strings.ReplaceAll(harness.ShellBlock(t, "docs/backup.md", text), "/mnt/backups", home)
 	}
-	write(t, home+"/readme.sh", readme)
+	write(t, home+"/container.sh", container)
 	write(t, home+"/backup.sh", recipe("backup /saved/data"))
 	write(t, home+"/restore.sh", recipe("--data-dir /saved/data"))
 	write(t, home+"/session.sh", fmt.Sprintf(`podman load -q -i image.tar
 podman tag %[1]s kaasd:latest
 podman info --format 'rootless={{.Host.Security.Rootless}}'
-if sh -e readme.sh; then exit 1; fi
+if sh -e container.sh; then exit 1; fi
 docker rm -f -t 0 kaasd; docker volume rm kaasd-records
 
 %[2]s
+docker exec kaasd kaasd perf produce --topic orders --bytes 1MiB --command-config alice.properties
 orders() { docker exec kaasd kaasd topic consume orders --command-config alice.properties >records; sort records | cksum; }
 before=$(orders)
 test -s records
@@ -95,7 +89,7 @@ docker run -d --name tls -v "$PWD/deploy/compose/tls:/tls:ro,z" -v "$PWD/data:/v
   start --listeners SSL://:9094 --tls-cert-file /tls/tls.crt --tls-key-file /tls/tls.key
 until docker exec tls kaasd health; do docker top tls >/dev/null; sleep 0.1; done
 docker rm -f -t 0 tls
-`, plain, start.ReplaceAllLiteralString(readme, rootless), rootless, harness.ShellBlock(t, "docs/install.md", "podman unshare install")))
+`, plain, rootless, start, harness.ShellBlock(t, "docs/install.md", "podman unshare install")))
 
 	output, err := exec.Command("unshare", "--mount", "--net", "--pid", "--kill-child", "--mount-proc",
 		"timeout", "600", "sh", "-ec", asOrdinaryUser, home).CombinedOutput()
@@ -103,5 +97,5 @@ docker rm -f -t 0 tls
 		t.Fatalf("%v\n%s", err, output)
 	}
 	t.Logf("%s", output)
-	expect(t, string(output), "rootless=true", "start the container with --user 0:0", "added alice", `user="alice"`, "backup complete")
+	expect(t, string(output), "rootless=true", "start the container with --user 0:0", "added alice", "backup complete")
 }
