@@ -19,8 +19,10 @@ func newCredentials(a *app) *cobra.Command {
 		&cobra.Command{
 			Use:   "validate [FILE]",
 			Short: "report all errors and warnings in a credentials file",
-			Args:  atMostOne("FILE"),
-			RunE:  func(c *cobra.Command, _ []string) error { return a.validateCredentials(c.Flags().Arg(0)) },
+			Long: `Report all errors and warnings in a credentials file. The exit code is 3 if the
+broker would reject the file, or if an entry cannot log in by mistake.`,
+			Args: atMostOne("FILE"),
+			RunE: func(c *cobra.Command, _ []string) error { return a.validateCredentials(c.Flags().Arg(0)) },
 		},
 		&cobra.Command{
 			Use:   "schema",
@@ -79,7 +81,7 @@ func (a *app) validateCredentials(file string) error {
 	var errs, warnings []string
 	for _, f := range credstore.Check(data) {
 		finding := credentialsFinding{"warning", f.Line, f.String()}
-		if f.Kind == credstore.Bad {
+		if f.Kind.FailsValidation() {
 			finding.Severity = "error"
 			errs = append(errs, f.In(path))
 		} else {

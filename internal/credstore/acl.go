@@ -48,33 +48,6 @@ func CheckACLs(value json.RawMessage) error {
 	return nil
 }
 
-// userACLs reads the field "acls" of a user. Before ACLVersion it is an unknown field,
-// which can have any value.
-func (r *reader) userACLs() []kafka.ACL {
-	if r.fileVersion() >= ACLVersion {
-		return r.acls()
-	}
-	r.report(IgnoredACLs, r.currentLine(), "acls", `is ignored (set "version": %d to enforce it)`, ACLVersion)
-	r.skip(r.next(), "acls")
-	return nil
-}
-
-// fileVersion returns the version of the file, and looks ahead if it follows the users.
-func (r *reader) fileVersion() int64 {
-	if r.knownVersion == nil {
-		r.knownVersion = new(int64)
-		ahead := newReader(r.data, r.budget)
-		ahead.object("", false, func(key string) {
-			if key == "version" {
-				*r.knownVersion = ahead.integer(key, 0, math.MaxInt64, false)
-			} else {
-				ahead.skip(ahead.next(), key)
-			}
-		})
-	}
-	return *r.knownVersion
-}
-
 // acls reads a list of rules, and returns their ACLs without a principal.
 func (r *reader) acls() (acls []kafka.ACL) {
 	r.array("acls", func(field string) { acls = append(acls, r.aclRule(field)...) })
@@ -226,7 +199,8 @@ func collectACLs(users map[string]*User) []kafka.ACL {
 	return slices.Compact(all)
 }
 
-// isMisplacedACL reports whether an unknown field of a user was probably meant as its ACLs.
+// isMisplacedACL reports whether an unknown field was probably meant as ACLs.
 func isMisplacedACL(key string) bool {
-	return slices.Contains([]string{"acl", "acls", "authorization"}, strings.ToLower(key))
+	key = lettersOf(key)
+	return textfile.IsTypo(key, "acls") || key == "authorization"
 }

@@ -43,11 +43,10 @@ func TestACLs(t *testing.T) {
 	}
 }
 
-func TestIgnoredACLsAreReported(t *testing.T) {
-	for _, text := range []string{user(`,"acls":[]`), user(`,"authorization":{}`), `{"version":1,` + aclUsers + `}`} {
-		s, warnings, err := Parse([]byte(text))
-		if err != nil || len(s.ACLs) > 0 || !strings.Contains(fmt.Sprint(warnings), `"version": 2`) {
-			t.Errorf("%s: got %v, %v, want a warning that names the version", text, warnings, err)
+func TestACLsAreNeverIgnored(t *testing.T) {
+	for _, text := range []string{user(`,"ACL":[]`), user(`,"authorization":{}`), `{"version":1,` + aclUsers + `}`, `{"users":[],"acls":[]}`} {
+		if _, _, err := Parse([]byte(text)); !strings.Contains(fmt.Sprint(err), `"version": 2`) {
+			t.Errorf("%s: got %v, want an error that names the version", text, err)
 		}
 	}
 }

@@ -10,9 +10,9 @@
 //   - If the file becomes invalid, empty, unreadable, missing or too large for the
 //     memory budget, the previous snapshot stays active. The log, the metrics and Status
 //     report the error until a valid version appears.
-//   - A file is applied entirely or not at all. A wrong type, bad base64 or a duplicate
-//     key invalidates it. A well-formed entry that cannot log in (unknown authType,
-//     wrong key length) keeps its quotas.
+//   - A file is applied entirely or not at all. A wrong type, bad base64, a duplicate
+//     key or a misspelled quota invalidates it. A well-formed entry that cannot log in
+//     (unknown authType, wrong key length) keeps its quotas.
 //   - Credentials, quotas and ACLs come from one snapshot. A reload returns after every
 //     subscriber has applied it.
 //   - Edits in one directory are serialized by a lock. A write that bypasses the lock is

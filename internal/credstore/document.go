@@ -223,17 +223,18 @@ func (c Change) applyQuotas(user *object) error {
 	}
 	left := len(c.Quotas)
 	for _, q := range quotaFields {
-		value, given := c.Quotas[q.key]
+		value, given := c.Quotas[q.key()]
+		name := q.names[max(slices.IndexFunc(q.names, o.has), 0)] // the spelling of the file, if it has one
 		text := strconv.FormatFloat(value, 'f', -1, 64)
 		switch {
 		case !given:
 			continue
 		case value < 0 || value > float64(q.highest):
-			return fmt.Errorf("%s=%s is out of range: it must be from 0 (no quota) to %d", q.key, text, q.highest)
+			return fmt.Errorf("%s=%s is out of range: it must be from 0 (no quota) to %d", q.key(), text, q.highest)
 		case value == 0:
-			o.remove(q.name)
+			o.remove(name)
 		default:
-			o.set(q.name, json.RawMessage(text))
+			o.set(name, json.RawMessage(text))
 		}
 		left--
 	}

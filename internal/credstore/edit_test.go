@@ -26,7 +26,7 @@ var someKeys = kafka.ScramCredential{Mechanism: kafka.ScramSHA512, Salt: []byte(
 
 func TestEditPreservesOtherFields(t *testing.T) {
 	path := file(t)
-	write(t, path, `{"note":{"b":1,"a":[1.0, 2e3]}, "users":[{"username":"alice","z":"<&>","authType":"tls","tlsCN":"a","quotas":{"hint":1,"requestPercentage":5,"producerMaxByteRatePerBroker":1.5e6}},{"username":"bob","authType":"odd","plainPassword":"\u0078"}],"version":1}`)
+	write(t, path, `{"note":{"b":1,"a":[1.0, 2e3]}, "users":[{"username":"alice","z":"<&>","authType":"tls","tlsCN":"a","quotas":{"controllerMutationRate":1,"requestPercentage":5,"producerMaxByteRatePerBroker":1.5e6}},{"username":"bob","authType":"odd","plainPassword":"\u0078"}],"version":1}`)
 	err := Edit(path, false, func(d *Document) error {
 		return d.Set("alice", Change{Quotas: map[string]float64{kafka.RequestPercentage: 0, kafka.ConsumerByteRate: 2097152}})
 	})
@@ -48,7 +48,7 @@ func TestEditPreservesOtherFields(t *testing.T) {
       "authType": "tls",
       "tlsCN": "a",
       "quotas": {
-        "hint": 1,
+        "controllerMutationRate": 1,
         "producerMaxByteRatePerBroker": 1.5e6,
         "consumerMaxByteRatePerBroker": 2097152
       }

@@ -9,7 +9,7 @@ import (
 // Kind classifies a Finding.
 type Kind uint8
 
-// The kinds of finding. All except Bad are warnings.
+// The kinds of finding. Only Bad keeps the broker from applying the file.
 const (
 	Bad          Kind = iota // the file is rejected
 	CannotLogIn              // the user cannot log in, but its quotas apply
@@ -17,11 +17,12 @@ const (
 	Duplicate                // a later entry overrides an earlier one
 	Newer                    // the file version is newer than this kaasd supports
 	Unknown                  // an ignored field
-	UnknownQuota             // an ignored field that was meant as a quota
-	IgnoredACLs              // an ignored field that was meant as ACLs
 	UnmatchedACL             // a rule whose name may match nothing
 	MistypedName             // a username or tlsCN with characters that were probably not meant
 )
+
+// FailsValidation reports whether the file must be corrected, even if the broker applies it.
+func (k Kind) FailsValidation() bool { return k == Bad || k == CannotLogIn || k == MistypedName }
 
 // Finding is a problem in a file. It never contains a secret.
 type Finding struct {

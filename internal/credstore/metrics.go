@@ -1,6 +1,8 @@
 package credstore
 
 import (
+	"slices"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/input/watch"
@@ -38,7 +40,7 @@ func (m *metrics) count(s *Snapshot) {
 	counts := map[string]int{}
 	for _, u := range s.listed {
 		kind := u.AuthType
-		if kind == AuthPlain || !isKnownAuthType(kind) {
+		if !slices.Contains(countedAuthTypes, kind) {
 			kind = otherAuthType
 		}
 		counts[kind]++

@@ -45,6 +45,10 @@ func (o object) get(key string) json.RawMessage {
 	return nil
 }
 
+func (o object) has(key string) bool {
+	return slices.ContainsFunc(o, func(m member) bool { return m.key == key })
+}
+
 // set replaces a member in place or appends it.
 func (o *object) set(key string, value json.RawMessage) {
 	for i := range *o {

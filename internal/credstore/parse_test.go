@@ -33,8 +33,9 @@ func withACL(fields string) string {
 }
 
 const (
-	onCluster = `"resource":{"type":"cluster"},`
-	inACL     = `line 1: users[0] "a": acls[0]`
+	onCluster  = `"resource":{"type":"cluster"},`
+	otherMeans = ` (if it logs in by other means, write "authType": "external")`
+	inACL      = `line 1: users[0] "a": acls[0]`
 )
 
 // files lists valid and invalid files. want is the first error, if any. skipSchema marks
@@ -132,11 +133,19 @@ var files = []struct {
 	{name: "negative mutation rate", text: user(`,"quotas":{"controllerMutationRate":-0.5}`), want: `line 1: users[0] "a": quotas.controllerMutationRate must be from 0 to 2147483647: it is -0.5`},
 	{name: "mutation rate text", text: user(`,"quotas":{"controllerMutationRate":"5"}`), want: `line 1: users[0] "a": quotas.controllerMutationRate must be a number, not a string`},
 	{name: "quota text", text: user(`,"quotas":{"requestPercentage":"5"}`), want: `line 1: users[0] "a": quotas.requestPercentage must be an integer, not a string`},
+	{name: "quota of Kafka", text: user(`,"quotas":{"producer_byte_rate":1,"consumerByteRate":2}`)},
+	{name: "quota misspelled", text: user(`,"quotas":{"request":1}`), want: `line 1: users[0] "a": unknown field "quotas.request" (did you mean quotas.requestPercentage?)`},
+	{
+		name: "quota under two names", text: user(`,"quotas":{"producer_byte_rate":1,"producerByteRate":1}`), skipSchema: true,
+		want: `line 1: users[0] "a": quotas has both producer_byte_rate and producerByteRate, which name the same quota (keep one)`,
+	},
+	{name: "note on a quota", text: user(`,"quotaOwner":"shop","notes":"x"`)},
 	{name: "quotas list", text: user(`,"quotas":[]`), want: `line 1: users[0] "a": quotas must be an object, not an array`},
 
 	{name: "ACL", text: withACL(`"resource":{"type":"topic","name":"t"},"operations":["Read"],"type":"deny","host":"10.0.0.0/8"`)},
 	{name: "cluster ACL", text: withACL(`"resource":{"type":"cluster"},"operation":"Alter"`)},
-	{name: "any acls in version 1", text: user(`,"acls":["read"]`)},
+	{name: "no ACL in version 1", text: user(`,"acls":[]`)},
+	{name: "ACL in version 1", text: user(`,"acls":[{` + onCluster + `"operation":"All"}]`), want: `line 1: users[0] "a": acls needs "version": 2 at the top of the file`},
 	{name: "acls before the version", text: `{"users":[{"username":"a","authType":"tls","acls":1}],"version":2}`, want: `line 1: users[0] "a": acls must be an array, not a number`},
 	{name: "ACL without resource", text: withACL(`"operation":"Read"`), want: inACL + `.resource is missing`},
 	{name: "ACL without resource type", text: withACL(`"resource":{"name":"t"},"operation":"Read"`), want: inACL + `.resource.type is missing`},
@@ -260,9 +269,9 @@ func TestParseSample(t *testing.T) {
 	if diff := cmp.Diff([]string{
 		`line 17: users[3] "dev": plainPassword holds a plaintext password`,
 		`line 18: users[4] "old": plainPassword holds a plaintext password`,
-		`line 18: users[4] "old": cannot log in: authType "kerberos" is not known`,
+		`line 18: users[4] "old": cannot log in: authType "kerberos" is not known` + otherMeans,
 		`line 18: users[4] "old": plainPassword is ignored: it requires authType plain, scram-sha-256 or scram-sha-512`,
-		`line 19: users[5] "short": cannot log in: scram.storedKey has 32 bytes, SCRAM-SHA-512 requires 64`,
+		`line 19: users[5] "short": cannot log in: scram.storedKey has 32 bytes, SCRAM-SHA-512 requires 64` + otherMeans,
 	}, lines); diff != "" {
 		t.Error(diff)
 	}
@@ -296,7 +305,7 @@ func TestLastEntryWins(t *testing.T) {
 		lines = append(lines, w.Error())
 	}
 	if diff := cmp.Diff([]string{
-		`line 3: users[1] "b": cannot log in: tlsCN is missing`,
+		`line 3: users[1] "b": cannot log in: tlsCN is missing` + otherMeans,
 		`line 4: users[2] "c": tlsCN is also set for user "b"; this entry takes precedence`,
 		`line 5: users[3] "a": username is a duplicate; this entry takes precedence`,
 	}, lines); diff != "" {

@@ -4,30 +4,36 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"unicode"
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 )
 
-// quotaField maps a field under "quotas" to Kafka's quota key.
+// quotaField is a quota under "quotas".
 type quotaField struct {
-	name, key  string
+	names      []string // kaasd's own, Strimzi's if that differs, and last Kafka's key
 	highest    int64
-	stem       string // identifies other spellings, such as Strimzi's and Kafka's
+	stem       string // identifies a misspelling
 	fractional bool
 }
 
+func (q quotaField) key() string { return q.names[len(q.names)-1] }
+
 var quotaFields = [...]quotaField{
-	{"producerMaxByteRatePerBroker", kafka.ProducerByteRate, math.MaxInt64, "produce", false},
-	{"consumerMaxByteRatePerBroker", kafka.ConsumerByteRate, math.MaxInt64, "consume", false},
-	{"requestPercentage", kafka.RequestPercentage, math.MaxInt32, "request", false},
-	{"controllerMutationRate", kafka.ControllerMutationRate, math.MaxInt32, "mutation", true},
+	{[]string{"producerMaxByteRatePerBroker", "producerByteRate", kafka.ProducerByteRate}, math.MaxInt64, "produce", false},
+	{[]string{"consumerMaxByteRatePerBroker", "consumerByteRate", kafka.ConsumerByteRate}, math.MaxInt64, "consume", false},
+	{[]string{"requestPercentage", kafka.RequestPercentage}, math.MaxInt32, "request", false},
+	{[]string{"controllerMutationRate", kafka.ControllerMutationRate}, math.MaxInt32, "mutation", true},
 }
 
-// quotaPaths names quotaFields in findings, without an allocation for each user.
-var quotaPaths = func() (paths [len(quotaFields)]string) {
-	for i, q := range quotaFields {
-		paths[i] = "quotas." + q.name
+// quotaPaths names each field in findings, without an allocation for each user.
+var quotaPaths = func() map[string]string {
+	paths := map[string]string{}
+	for _, q := range quotaFields {
+		for _, name := range q.names {
+			paths[name] = "quotas." + name
+		}
 	}
 	return paths
 }()
@@ -38,12 +44,18 @@ type quotaValues [len(quotaFields)]float64
 // quotas reads the base quotas. Zero, null and absent all mean no quota.
 func (r *reader) quotas() map[string]float64 {
 	var values quotaValues
+	var given [len(quotaFields)]string
 	r.object("quotas", true, func(key string) {
-		if i := slices.IndexFunc(quotaFields[:], func(q quotaField) bool { return q.name == key }); i >= 0 {
-			values[i] = r.quota(quotaFields[i], quotaPaths[i])
-		} else {
+		i := slices.IndexFunc(quotaFields[:], func(q quotaField) bool { return slices.Contains(q.names, key) })
+		if i < 0 {
 			r.unknownQuota("quotas." + key)
+			return
 		}
+		if given[i] != "" && given[i] != key {
+			r.report(Bad, r.currentLine(), "quotas", "has both %s and %s, which name the same quota (keep one)", given[i], key)
+		}
+		given[i] = key
+		values[i] = r.quota(quotaFields[i], quotaPaths[key])
 	})
 	return r.quotaMap(values)
 }
@@ -65,7 +77,7 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 	quotas = map[string]float64{}
 	for i, v := range values {
 		if v > 0 {
-			quotas[quotaFields[i].key] = v
+			quotas[quotaFields[i].key()] = v
 		}
 	}
 	r.quotaMaps[values] = quotas
@@ -73,22 +85,32 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 	return quotas
 }
 
-// isMisplacedQuota reports whether an unknown field of a user was probably meant
-// as a quota.
+// isMisplacedQuota reports whether an unknown field was probably meant as a quota.
 func isMisplacedQuota(key string) bool {
-	key = strings.ToLower(strings.ReplaceAll(key, "_", ""))
-	return key == "quota" || key == "quotas" || key == "requestpercentage" || strings.Contains(key, "byterate") || strings.Contains(key, "mutationrate")
+	key = lettersOf(key)
+	isQuotas := textfile.IsTypo(key, "quota") || textfile.IsTypo(key, "quotas")
+	return isQuotas || key == "requestpercentage" || strings.Contains(key, "byterate") || strings.Contains(key, "mutationrate")
 }
 
-// unknownQuota reports and skips a quota field that has no effect.
+// lettersOf returns a field's name in lower case, without separators and invisible characters.
+func lettersOf(key string) string {
+	return strings.Map(func(c rune) rune {
+		if !unicode.IsLetter(c) {
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, key)
+}
+
+// unknownQuota rejects the file, because ignoring the field would lift a limit.
 func (r *reader) unknownQuota(field string) {
 	field = textfile.SafeName(field)
-	hint := `"quotas" supports producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage and controllerMutationRate`
+	hint := `a user's "quotas" can have producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage and controllerMutationRate`
 	for _, q := range quotaFields {
 		if strings.Contains(strings.ToLower(field), q.stem) {
-			hint = "did you mean quotas." + q.name + "?"
+			hint = "did you mean quotas." + q.names[0] + "?"
 		}
 	}
-	r.report(UnknownQuota, r.currentLine(), "", "unknown field %q is ignored (%s)", field, hint)
+	r.report(Bad, r.currentLine(), "", "unknown field %q (%s)", field, hint)
 	r.skip(r.next(), field)
 }

@@ -18,8 +18,6 @@ type reader struct {
 	index    int // current index in users, or -1
 	findings []Finding
 
-	knownVersion *int64 // nil before the file's version is read
-
 	quotaMaps map[quotaValues]map[string]float64
 	memory    int64 // estimated reload memory so far
 	budget    int64 // limit for memory; 0 is unlimited

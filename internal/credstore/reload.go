@@ -91,35 +91,23 @@ var warningMessages = [...]string{
 	Duplicate:    "credentials: duplicate entries; the last one applies",
 	Newer:        "credentials: the file version is newer than this kaasd supports",
 	Unknown:      "credentials: unknown fields are ignored",
-	UnknownQuota: "credentials: unknown quota fields are not enforced",
-	IgnoredACLs:  "credentials: some ACLs are ignored",
 	UnmatchedACL: "credentials: some ACLs may match nothing",
 	MistypedName: "credentials: some values of username or tlsCN may be mistyped",
 }
 
-// maxLoggedFields bounds the distinct quota fields that one warning lists.
-const maxLoggedFields = 32
-
 // logWarnings logs one line per kind, so that a large file cannot flood the log.
 func (s *Store) logWarnings(warnings []Finding) {
 	first, count := map[Kind]Finding{}, map[Kind]int{}
-	var quotaProblems []string
 	for _, f := range warnings {
 		if count[f.Kind]++; count[f.Kind] == 1 {
 			first[f.Kind] = f
 		}
-		if f.Kind == UnknownQuota && len(quotaProblems) < maxLoggedFields && !slices.Contains(quotaProblems, f.Text) {
-			quotaProblems = append(quotaProblems, f.Text)
-		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(first)) {
-		level, fields := zap.WarnLevel, []zap.Field{zap.Int("count", count[kind]), zap.String("first", first[kind].Error())}
-		switch kind {
-		case Unknown:
+		level := zap.WarnLevel
+		if kind == Unknown {
 			level = zap.DebugLevel
-		case UnknownQuota:
-			fields = append(fields, zap.Strings("fields", quotaProblems))
 		}
-		s.log.Log(level, warningMessages[kind], fields...)
+		s.log.Log(level, warningMessages[kind], zap.Int("count", count[kind]), zap.String("first", first[kind].Error()))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
+	"strings"
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
@@ -17,6 +18,7 @@ const (
 	AuthTLS            = "tls"
 	AuthPlain          = "plain"
 	AuthServiceAccount = "kubernetes-serviceaccount"
+	AuthExternal       = "external" // only quotas and ACLs, for a user who logs in by other means
 )
 
 // User is one immutable entry of the file.
@@ -32,6 +34,7 @@ type User struct {
 	password     *[sha256.Size]byte // digest of plainPassword, or nil
 	position     int                // in Snapshot.listed
 	loginProblem string             // why the user cannot log in, or ""
+	mistyped     bool               // its username or tlsCN
 }
 
 // ServiceAccount identifies a Kubernetes service account.
@@ -39,6 +42,11 @@ type ServiceAccount struct{ Name, Namespace string }
 
 // CanLogin reports whether the user can authenticate and, if not, why.
 func (u *User) CanLogin() (bool, string) { return u.loginProblem == "", u.loginProblem }
+
+// HasLoginMistake reports whether the entry has a finding of the kind CannotLogIn or MistypedName.
+func (u *User) HasLoginMistake() bool {
+	return u.mistyped || u.loginProblem != "" && u.AuthType != AuthExternal
+}
 
 // HasPlainPassword reports whether the user may log in with PLAIN.
 func (u *User) HasPlainPassword() bool { return u.password != nil }
@@ -70,10 +78,18 @@ func scramAuthType(m kafka.ScramMechanism) string {
 
 func isKnownAuthType(authType string) bool {
 	switch authType {
-	case AuthScramSHA512, AuthScramSHA256, AuthTLS, AuthPlain, AuthServiceAccount:
+	case AuthScramSHA512, AuthScramSHA256, AuthTLS, AuthPlain, AuthServiceAccount, AuthExternal:
 		return true
 	}
 	return false
+}
+
+// canonicalAuthType also accepts Kafka's spellings, such as SCRAM-SHA-512.
+func canonicalAuthType(authType string) string {
+	if lower := strings.ReplaceAll(strings.ToLower(authType), "_", "-"); isKnownAuthType(lower) {
+		return lower
+	}
+	return authType
 }
 
 // resolveLogin drops credentials that do not fit the authType, and sets loginProblem if
@@ -95,6 +111,8 @@ func (u *User) resolveLogin() {
 		u.loginProblem = "tlsCN is missing"
 	case u.AuthType == AuthServiceAccount && u.ServiceAccount == nil:
 		u.loginProblem = "serviceAccount is missing"
+	case u.AuthType == AuthExternal:
+		u.loginProblem = "authType is external"
 	case !isKnownAuthType(u.AuthType):
 		u.loginProblem = fmt.Sprintf("authType %.64q is not known", textfile.SafeName(u.AuthType))
 	case m != kafka.ScramUnknown:

@@ -52,7 +52,7 @@ func (p *planner) authorizationProblem(a authorization) *problem {
 // grantsLogin reports whether e lets a user log in that could not with previous, which
 // may be nil.
 func (e *entry) grantsLogin(previous *entry) bool {
-	return previous == nil || previous.AuthType == authExternal && e.AuthType != authExternal
+	return previous == nil || previous.AuthType == credstore.AuthExternal && e.AuthType != credstore.AuthExternal
 }
 
 // withACLsOf returns a copy of e with the ACLs of other.

@@ -11,10 +11,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// authExternal is the authType of a resource without spec.authentication. The broker
-// applies its quotas to a principal that authenticates in another way.
-const authExternal = "external"
-
 var scramMechanisms = map[string]kafka.ScramMechanism{
 	credstore.AuthScramSHA256: kafka.ScramSHA256,
 	credstore.AuthScramSHA512: kafka.ScramSHA512,
@@ -40,7 +36,7 @@ const maxByteRate = 1 << 53
 func parseSpec(raw json.RawMessage) (userSpec, error) {
 	var r specReader
 	root := r.open("spec", raw)
-	spec := userSpec{authType: authExternal}
+	spec := userSpec{authType: credstore.AuthExternal}
 	if auth := root.object("authentication"); auth.present() {
 		spec.authType, spec.password = readAuthentication(auth)
 	}
