@@ -118,6 +118,8 @@ func MergePeaks(parts []usage.Peaks, clusterWide bool) usage.Peaks {
 			for _, p := range copies[1:] {
 				peak.Produce = combine(peak.Produce, p.Produce, !clusterWide)
 				peak.Fetch = combine(peak.Fetch, p.Fetch, !clusterWide)
+				peak.ProduceSecond = combine(peak.ProduceSecond, p.ProduceSecond, !clusterWide)
+				peak.FetchSecond = combine(peak.FetchSecond, p.FetchSecond, !clusterWide)
 				peak.Throttled = peak.Throttled || p.Throttled
 			}
 			return peak
@@ -127,6 +129,7 @@ func MergePeaks(parts []usage.Peaks, clusterWide bool) usage.Peaks {
 	}
 	return usage.Peaks{
 		MeasuredSeconds: slices.Min(Each(parts, func(p usage.Peaks) float64 { return p.MeasuredSeconds })),
+		BurstSeconds:    slices.Min(Each(parts, func(p usage.Peaks) float64 { return p.BurstSeconds })),
 		Users:           merge(func(p usage.Peaks) []usage.Peak { return p.Users }),
 		ClientIDs:       merge(func(p usage.Peaks) []usage.Peak { return p.ClientIDs }),
 		Applications:    merge(func(p usage.Peaks) []usage.Peak { return p.Applications }),

@@ -25,6 +25,10 @@ type Peak struct {
 	Produce   float64 `json:"produce"`
 	Fetch     float64 `json:"fetch"`
 	Throttled bool    `json:"throttled"` // its demand may be higher
+
+	// The bytes of the busiest second.
+	ProduceSecond float64 `json:"produce_second"`
+	FetchSecond   float64 `json:"fetch_second"`
 }
 
 // Peaks lists the peaks of up to 24 hours by name.
@@ -33,6 +37,7 @@ type Peaks struct {
 	Users           []Peak  `json:"users"`
 	ClientIDs       []Peak  `json:"client_ids"`
 	Applications    []Peak  `json:"applications"`
+	BurstSeconds    float64 `json:"burst_seconds"` // of a user's quota
 }
 
 // Peaks returns the peak rates of a table that has existed for uptime.
@@ -40,7 +45,10 @@ func (t *Table[T]) Peaks(uptime time.Duration, now int64) Peaks {
 	for _, r := range t.records {
 		t.flush(r, now)
 	}
-	p := Peaks{min(uptime, peakHours*time.Hour).Seconds(), t.userPeaks.list(now), t.clientPeaks.list(now), t.applicationPeaks.list(now)}
+	p := Peaks{
+		MeasuredSeconds: min(uptime, peakHours*time.Hour).Seconds(),
+		Users:           t.userPeaks.list(now), ClientIDs: t.clientPeaks.list(now), Applications: t.applicationPeaks.list(now),
+	}
 	for _, peaks := range [][]Peak{p.Users, p.ClientIDs, p.Applications} {
 		slices.SortFunc(peaks, func(a, b Peak) int { return cmp.Compare(a.Name, b.Name) })
 	}
@@ -61,7 +69,7 @@ func (t *peakTable) add(name string, k model.Kind, bytes int64, throttled bool, 
 		if len(t.byName) > t.capacity {
 			t.evictLowest(now)
 		}
-		h = &peakHistory{stepAt: now - bucket.Second/2} // the traffic began within the last second
+		h = &peakHistory{stepAt: now - bucket.Second/2, secondAt: now} // the traffic began within the last second
 		t.byName[name] = h
 	}
 	h.add(k, bytes, throttled, now)
@@ -95,10 +103,14 @@ type peakHistory struct {
 	stepAt int64                                // ticks: when it began
 	minute [peakSteps][model.Directions]float32 // bytes
 	hours  [peakHours]hourPeak
+
+	second   [model.Directions]float32 // bytes
+	secondAt int64                     // ticks: when it began
 }
 
 type hourPeak struct {
 	bytes     [model.Directions]float32 // of the busiest minute
+	second    [model.Directions]float32 // of the busiest second
 	throttled bool
 }
 
@@ -122,7 +134,13 @@ func (h *peakHistory) add(k model.Kind, bytes int64, throttled bool, now int64) 
 	for _, step := range h.minute {
 		sum += step[k]
 	}
+	if bucket.Age(h.secondAt, now) > time.Second/2 { // samples are about a second apart
+		clear(h.second[:])
+		h.secondAt = now
+	}
+	h.second[k] += float32(bytes)
 	hour := &h.hours[h.step/stepsPerHour%peakHours]
+	hour.second[k] = max(hour.second[k], h.second[k])
 	hour.bytes[k], hour.throttled = max(hour.bytes[k], sum), hour.throttled || throttled
 }
 
@@ -132,11 +150,13 @@ func (h *peakHistory) peak(name string, now int64) Peak {
 	if h.step < peakSteps {
 		span = max(bucket.ToSeconds(h.step*peakStepTicks+now-h.stepAt), 1)
 	}
-	var produce, fetch float32
-	throttled := false
+	p := Peak{Name: name}
 	for _, hour := range h.hours {
-		produce, fetch = max(produce, hour.bytes[model.Produce]), max(fetch, hour.bytes[model.Fetch])
-		throttled = throttled || hour.throttled
+		p.Produce = max(p.Produce, float64(hour.bytes[model.Produce])/span)
+		p.Fetch = max(p.Fetch, float64(hour.bytes[model.Fetch])/span)
+		p.ProduceSecond = max(p.ProduceSecond, float64(hour.second[model.Produce]))
+		p.FetchSecond = max(p.FetchSecond, float64(hour.second[model.Fetch]))
+		p.Throttled = p.Throttled || hour.throttled
 	}
-	return Peak{name, float64(produce) / span, float64(fetch) / span, throttled}
+	return p
 }
