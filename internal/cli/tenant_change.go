@@ -208,14 +208,15 @@ func (t *tenantChange) set(c *cobra.Command, args []string) error {
 }
 
 func newTenantApply(a *app) *cobra.Command {
-	t := &tenantChange{app: a}
+	t := &tenantChange{app: a, options: tenantadmin.Options{AdoptDeclared: true}}
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "create and change tenants to match a file",
 		Long: `Give each tenant in FILE exactly the keys that it has there. FILE is YAML or
 JSON as export prints it, or - for stdin. No tenant is deleted, and no password
 generated. restricted, protected, imports and self_service stay if an entry
-omits them. All tenants change at once, or none does.` + tenantChangeHelp,
+omits them. All tenants change at once, or none does. As with tenants.file,
+the users, quotas and ACLs of the credentials file need no --adopt.` + tenantChangeHelp,
 		Example: "  kaasd tenant apply tenants.yaml --dry-run",
 		Args:    oneArg("FILE"),
 		RunE:    t.apply,
@@ -250,7 +251,8 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 			return err
 		}
 		for _, change := range changes {
-			if change.Old == nil && !t.options.Adopt && !t.options.DryRun {
+			takesOver := func(e tenantplan.Effect) bool { return e.Kind == tenantplan.Takeover && e.Tenant == change.New.Name }
+			if change.Old == nil && !slices.ContainsFunc(t.effects, takesOver) && !t.options.DryRun {
 				t.note("tenant %s has no passwords yet (add its users with kaasd user add)", change.New.Name)
 			}
 		}

@@ -85,6 +85,12 @@ func TestTenantFileKeepsWhatTheAPIHasSet(t *testing.T) {
 	b.declare("name: shop, namespace: true, produce: 20MiB, fetch: 7MiB", "name: ads")
 	b.restart()
 	b.want("tenant list", `shop\. +1MiB +7MiB`)
+	resolved := mustRun(t, nil, "quota", "resolve", "--user", "shop", "--http", "http://"+b.running.HTTP)
+	for _, want := range []string{`produce +1 MiB/s +tenant +override`, `fetch +7 MiB/s +tenant +tenant file`, `topics .* tenant file`} {
+		if !regexp.MustCompile(want).MatchString(resolved) {
+			t.Errorf("no match for %s in:\n%s", want, resolved)
+		}
+	}
 	shop := b.addUser("shop")
 	shop.want("tenant describe", "produce differs from the tenant file, which has 20MiB")
 	shop.want("tenant describe -o json", `"in_file": ?"20MiB"`)
@@ -147,6 +153,14 @@ func TestTenantFileTakesDeclaredLoginsButDivertsNone(t *testing.T) {
 	b.running.Stop()
 	edit := strings.NewReplacer(`"users": [`, `"users": [`+user("shop.app", "shop.t")+user("legacy", "invoices"), `"version": 1`, `"version": 2`)
 	b.replace("credentials.json", edit.Replace(string(text)))
+	b.restart()
+	b.replace("draft.yaml", tenantsOf("name: ads", "name: shop, namespace: true"))
+	b.must("tenant apply DIR/draft.yaml --dry-run")
+	b.wantError("tenant create shop --namespace --dry-run", exit.Failed, "--adopt")
+	b.addUser("bank")
+	b.replace("draft.yaml", tenantsOf("name: bank"))
+	b.wantError("tenant apply DIR/draft.yaml --dry-run", exit.Failed, "--adopt") // the broker would leave it pending
+	b.running.Stop()
 	b.declare("name: ads", "name: shop, namespace: true", "name: legacy, namespace: true")
 	b.restart()
 	b.want("tenant describe shop", "matches the tenant file")

@@ -20,6 +20,9 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 	if m.pool != nil {
 		r.Pool = m.pool.Name
 		r.Stored = m.pool.Stored != nil
+		if r.Stored {
+			r.FromFile = m.pool.Stored.KeysFromFile()
+		}
 		if !m.pool.Observe {
 			r.MaxConnections = m.pool.MaxConnections()
 		}

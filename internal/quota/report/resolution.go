@@ -28,7 +28,8 @@ type AppliedLimit struct {
 // SharedResolution lists what the policy applies to a client besides its own quotas.
 type SharedResolution struct {
 	Pool           string         `json:"pool,omitempty"`
-	Stored         bool           `json:"stored,omitempty"` // Pool is a stored tenant
+	Stored         bool           `json:"stored,omitempty"`    // Pool is a stored tenant
+	FromFile       []string       `json:"from_file,omitempty"` // its keys that have the value from tenants.file
 	Exempt         bool           `json:"exempt,omitempty"`
 	MaxConnections int            `json:"max_connections,omitempty"` // if enforced
 	Shared         []AppliedLimit `json:"shared,omitempty"`
