@@ -76,6 +76,15 @@ type Credentials struct {
 	LastGood *time.Time `json:"last_good"`
 	LastTry  *time.Time `json:"last_try"`
 	Error    string     `json:"error"` // of the last reload; empty on success
+
+	Unapplied []Unapplied `json:"unapplied,omitempty"`
+}
+
+// Unapplied counts the users whose entry in the credentials file does not apply for one reason.
+type Unapplied struct {
+	Reason string   `json:"reason"`
+	Count  int      `json:"count"`
+	Users  []string `json:"users"` // the first ones
 }
 
 // Certificates is the state of the TLS listeners' certificate files.

@@ -32,4 +32,5 @@ func (b *Broker) registerStateMetrics() {
 		func() float64 { return float64(b.inactiveQuotas()) })
 	tenants := func() *stored.Set { return b.metadata.Image().Tenants() }
 	b.reg.MustRegister(metric.Collector(tenantInfo{tenants, b.tenantMetrics.HasSeries}))
+	b.reg.MustRegister(metric.Collector(unappliedSource(b.unappliedUsers)))
 }

@@ -223,6 +223,6 @@ func usesSASL(l server.Listener) bool { return l.Protocol.SASL() }
 // usesOnlyTLS reports whether a client certificate would determine the principal.
 func usesOnlyTLS(l server.Listener) bool { return l.Protocol == server.SSL }
 
-func (c *Config) anyListener(f func(server.Listener) bool) bool {
+func (c *Broker) anyListener(f func(server.Listener) bool) bool {
 	return slices.ContainsFunc(c.Listeners, f)
 }

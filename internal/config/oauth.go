@@ -90,7 +90,7 @@ func (l *loader) enablesOAuth(listener string) bool {
 		l.anyListener(func(s server.Listener) bool { return s.Name == listener && usesSASL(s) })
 }
 
-func (c *Config) usesOAuth(l server.Listener) bool {
+func (c *Broker) usesOAuth(l server.Listener) bool {
 	_, enabled := c.OAuthOptions(l)
 	return enabled
 }

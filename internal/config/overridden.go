@@ -157,7 +157,7 @@ func portOf(l server.Listener) string {
 	return port
 }
 
-func (c *Config) authenticates(l server.Listener) bool {
+func (c *Broker) authenticates(l server.Listener) bool {
 	return usesSASL(l) || usesTLS(l) && c.TLS.ClientAuthOf(l) == certificate.Required
 }
 

@@ -193,7 +193,7 @@ func (c *Config) WarnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
 	}
 	byType := map[string][]string{}
 	for _, u := range file.Sorted() {
-		if ok, _ := u.CanLogin(); ok && !c.canAuthenticate(u) {
+		if ok, _ := u.CanLogin(); ok && !c.CanAuthenticate(u) {
 			byType[u.AuthType] = append(byType[u.AuthType], u.Username)
 		}
 	}
@@ -204,7 +204,8 @@ func (c *Config) WarnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
 	}
 }
 
-func (c *Config) canAuthenticate(u *credstore.User) bool {
+// CanAuthenticate reports whether any listener accepts the credential of a user of the file.
+func (c *Broker) CanAuthenticate(u *credstore.User) bool {
 	if u.AuthType == credstore.AuthServiceAccount {
 		return c.anyListener(c.usesOAuth)
 	}

@@ -48,6 +48,9 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 		return false, unchanged, nil
 	}
 	next, warnings, err := parseWithin(data, budget)
+	if err == nil && s.check != nil {
+		err = s.check(next)
+	}
 	if err != nil {
 		return false, "", err
 	}

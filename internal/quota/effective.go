@@ -34,6 +34,15 @@ func (e *Enforcer) HasOverride(user string) bool {
 	return e.overridden > 0 && len(e.override(kafka.UserEntity(user))) > 0
 }
 
+// logDroppedOverrides tells the operator what the next start will lack.
+func (e *Enforcer) logDroppedOverrides() {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	if e.overridden > 0 && !e.model.Durable {
+		e.log.Warn("stopping drops the quotas that were set through the Kafka API (quota.model=kafka stores them)", zap.Int("overrides", e.overridden))
+	}
+}
+
 // value returns one key of effective without allocating.
 func (e *Enforcer) value(entity kafka.Entity, k *model.Key) (float64, bool) {
 	if override := e.override(entity); len(override) > 0 {

@@ -112,6 +112,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	for n := 0; ; {
 		select {
 		case <-ctx.Done():
+			e.logDroppedOverrides()
 			return nil
 		case now := <-second.C:
 			at := e.ticksOf(now)
