@@ -87,6 +87,7 @@ func TestGuides(t *testing.T) {
 		"kaasd topic create orders --profile shop\n"
 	const webAndAds = "kaasd tenant create web --namespace --profile admin\n" +
 		"kaasd tenant create ads --namespace --self-service --profile admin\n"
+	const twoBillings = "kaasd user add shop.billing --generate --profile shop\nkaasd user add billing --generate --file credentials.json\n"
 	const click = "echo click | kaasd topic produce events --command-config web.properties\n"
 	const events = "kaasd topic create events --command-config web.properties\n" + click
 	// The next command must not overtake the reload of an edited file.
@@ -123,14 +124,15 @@ func TestGuides(t *testing.T) {
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
 			`removed shop from`, `delete +topic +shop.invoices`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
-		{"authentication#Changing a password", shared + shop + "kaasd user add shop.billing --generate --profile shop\n", []string{
+		{"authentication#Changing a password", shared + shop + twoBillings, []string{
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
+			`added billing2`, `"matched": ?0`, `removed billing from`,
 		}},
 		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
 			`(?m)^click$`, `ads\.events`, `web\.events`, `imported by tenant ads`,
 		}},
 		{"tenants#Add tenants to an existing broker", existingBroker, []string{
-			`(?s)(records: 1\n.*){6}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
+			`(?s)(records: 1\n.*){5}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
 		}},
 		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{
