@@ -1,6 +1,9 @@
 package handlers
 
 import (
+	"slices"
+
+	"kaasd/internal/auth"
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -55,5 +58,17 @@ func (c *call) authorizeDeadLetters(m *metadata.Image, group string, next map[st
 	if err := c.authorize(kafka.OpWrite, r); err != nil {
 		return err
 	}
+	if next[metadata.DeadLetterCopyConfig] == "true" && !c.mayCopyAnyRecord(m) {
+		return kafka.Errorf(kafka.TopicAuthorizationFailed,
+			"the copies could come from topics that you may not read (let a super user set %s and %s)",
+			metadata.DeadLetterTopicConfig, metadata.DeadLetterCopyConfig)
+	}
 	return m.CheckDeadLetterTenant(group, target)
+}
+
+// mayCopyAnyRecord reports whether the client may direct a group's failed records. With a named authorizer, an ACL
+// for the group has granted that. The default one leaves a group open even if an ACL has closed its topic.
+func (c *call) mayCopyAnyRecord(m *metadata.Image) bool {
+	isClosed := func(t *metadata.Topic) bool { return !c.isAuthorized(kafka.OpRead, kafka.TopicResource(t.Name)) }
+	return !auth.IsDefault(c.h.Authorizer) || !slices.ContainsFunc(m.Topics(), isClosed)
 }

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 	"kaasd/internal/server"
 )
 
@@ -112,4 +113,23 @@ func TestInitialTopicsNeedNoSuperUser(t *testing.T) {
 		c.InitialTopics = []handlers.InitialTopic{{Name: "orders", Partitions: 1, ReplicationFactor: 1}}
 	})
 	dialAs(t, b.SASL, alice.name, alice.password).mustProduce("orders", batch(10))
+}
+
+func TestOpenGroupCannotCopyTheRecordsOfAClosedTopic(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, withCredentials(t, credentials(t, alice)))
+	operator, p := dial(t, b.Plain), dialAs(t, b.SASL, alice.name, alice.password)
+	operator.newTopic("jobs")
+	p.newTopic("letters", topicConfig("errors.deadletterqueue.group.enable", "true"))
+	copyRecords := func(p *rawClient, group string) kafka.Code {
+		noErrors(t, p.setGroupConfig(group, metadata.DeadLetterTopicConfig, "letters"))
+		return kafka.CodeOf(p.setGroupConfig(group, metadata.DeadLetterCopyConfig, "true"))
+	}
+	expectEqual(t, "while all topics are open", copyRecords(p, "early"), kafka.NoError)
+	call[message.CreateAclsResponse](operator, 3, &message.CreateAclsRequest{Creations: []message.CreateAclsCreation{{
+		ResourceType: int8(kafka.ResourceTopic), ResourceName: "jobs", ResourcePatternType: int8(kafka.PatternLiteral),
+		Principal: "User:bob", Host: "*", Operation: int8(kafka.OpAll), PermissionType: int8(kafka.PermissionAllow),
+	}}})
+	expectEqual(t, "beside a closed topic", copyRecords(p, "workers"), kafka.TopicAuthorizationFailed)
+	expectEqual(t, "as a super user", copyRecords(operator, "workers"), kafka.NoError)
 }
