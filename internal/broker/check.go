@@ -78,7 +78,7 @@ func checkDataDir(cfg Config) error {
 		return &BadFile{err}
 	}
 	if err := segment.CheckProperties(segment.Options{FS: fsys, Dir: dir, NodeID: int32(cfg.NodeID), ClusterID: cfg.ClusterID}); err != nil {
-		return &BadSetting{"data.dir", err}
+		return dataDirError(err)
 	}
 	return nil
 }

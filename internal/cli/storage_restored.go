@@ -22,39 +22,51 @@ func newStorageMarkRestored(a *app) *cobra.Command {
 		Long: `Tell the next broker that a single node's data directory is a restored copy.
 Run it after restoring a volume snapshot or any other copy, before the broker starts.
 The broker then aborts open transactions, lowers offsets that lie beyond the end of their
-partition, and lets idempotent producers continue. The command changes no record.`,
+partition, and lets idempotent producers continue. The command changes no record.
+
+If the directory has logs, but its meta.properties is missing or empty, the command writes a
+new one. The cluster ID then changes, unless the broker's cluster.id is set to the old one.`,
 		Args: oneArg("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir := args[0]
-			if err := markRestored(dir); err != nil {
+			replaced, err := markRestored(dir)
+			if err != nil {
 				return err
 			}
 			if a.json() {
-				return a.printJSON(map[string]any{"dir": dir, "restored": true})
+				return a.printJSON(map[string]any{"dir": dir, "restored": true, "new_properties": replaced})
 			}
 			a.printLine("%s: marked as restored", dir)
+			if replaced {
+				a.printLine("%s is new, and so is the cluster ID (to keep the old one, start the broker with it as cluster.id)", segment.PropertiesFile)
+			}
 			return nil
 		},
 	}
 }
 
-func markRestored(dir string) error {
+// markRestored reports whether it has replaced a lost meta.properties.
+func markRestored(dir string) (bool, error) {
+	brokersFile := filepath.Join(dir, segment.PropertiesFile)
 	inUse, err := segment.InUse(vfs.OS(), dir)
-	if err != nil {
-		return verifyError(dir, err)
+	lost, replaces := errors.AsType[*segment.NoPropertiesError](err)
+	switch {
+	case replaces:
+		brokersFile = lost.Segment
+	case err != nil:
+		return false, verifyError(dir, err)
+	case inUse:
+		return false, exit.Errorf(exit.Failed, "data directory %s is in use (stop the broker first)", dir)
 	}
-	if inUse {
-		return exit.Errorf(exit.Failed, "data directory %s is in use (stop the broker first)", dir)
-	}
-	before, err := os.Stat(filepath.Join(dir, segment.PropertiesFile))
+	before, err := os.Stat(brokersFile)
 	if err != nil {
-		return err
+		return false, err
 	}
 	err = segment.MarkRestored(vfs.OS(), dir, func(name string) error { return keepAccess(name, before) })
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w (run the command as the broker's user or root)", err)
+		return false, fmt.Errorf("%w (run the command as the broker's user or root)", err)
 	}
-	return err
+	return replaces, err
 }
 
 // keepAccess gives a file the owner and mode of like, so that the broker's user can still open it.

@@ -28,7 +28,7 @@
 // # Snapshots
 //
 // When the log exceeds twice the last snapshot plus 512 KiB, the current commit
-// (or Open) appends the whole image and truncates the log before it:
+// appends the whole image and truncates the log before it:
 //
 //	| changes ... | ImageBegan, the image as changes | changes ... |
 //	^ old start   ^ new start

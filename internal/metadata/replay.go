@@ -63,6 +63,11 @@ func (r *replay) record(rec record.Record) error {
 		return nil
 	}
 	c, complete, err := decode(&r.decoder, rec.Value)
+	if deletion, ok := c.(TopicDeleted); ok {
+		if t, ok := r.draft.TopicByID(deletion.ID); ok {
+			r.s.deleted = append(r.s.deleted, t)
+		}
+	}
 	if err == nil {
 		err = c.apply(r.draft)
 	}

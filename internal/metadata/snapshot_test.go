@@ -266,20 +266,22 @@ func TestLiveStateIsSnapshottedRarely(t *testing.T) {
 	}
 }
 
-func TestOpenSnapshotsLargeLog(t *testing.T) {
+func TestOpenKeepsDeletionsUntilTheNextCommit(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
 	commit(t, s, orders)
+	commit(t, s, TopicDeleted{ID: orders.ID})
 	s.log.SetLiveSize(1 << 40)
 	growLog(t, s, logOptions.Slack)
-	want, end := dump(s.Image()), log.end
 	for i := range 2 {
-		if got := dump(open(t, log).Image()); got != want {
-			t.Errorf("got:\n%s\nwant:\n%s", got, want)
+		s = open(t, log)
+		if got := s.TakeDeleted(); len(got) != 1 || got[0].ID != orders.ID || got[0].Name != orders.Name {
+			t.Errorf("open %d: got the deleted topics %v, want %s", i, got, orders.Name)
 		}
-		if n := records(t, log); n != 4 || log.start != end || log.end != end+4 {
-			t.Errorf("open %d: got %d records from %d to %d, want 4 from %d", i, n, log.start, log.end, end)
-		}
+	}
+	commit(t, s, orders)
+	if n := records(t, log); n != 4 {
+		t.Errorf("got %d records, want a snapshot of 4", n)
 	}
 }
 

@@ -30,7 +30,7 @@ type Manager struct {
 	byTopic map[kafka.TopicID][]*Partition // by partition index; nil until first used
 }
 
-// Open reconciles store with the current metadata and returns a Manager that
+// Open opens the logs of the current metadata and returns a Manager that
 // follows later changes. No metadata commit may run concurrently with Open. The topics
 // count against their tenants, unless tenants is nil.
 func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log *zap.Logger, reg prometheus.Registerer) *Manager {
@@ -41,28 +41,10 @@ func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log
 	}
 	m.deleted = newDeletedBytes(reg)
 	m.holdings.follow(meta)
-	m.deleteOrphans(meta.Image())
 	m.openLogs(meta.Image())
 	meta.Subscribe(m.apply)
 	reg.MustRegister(m.traffic, sizeCollector{m}, newStallGauge(store))
 	return m
-}
-
-// deleteOrphans completes topic deletions that a crash interrupted. A log that
-// has lost its topic ID is assumed to belong to the topic of the same name.
-func (m *Manager) deleteOrphans(image *metadata.Image) {
-	for _, p := range m.store.Partitions() {
-		if p.IsInternal() {
-			continue
-		}
-		if t, ok := image.Topic(p.Topic); ok && (t.ID == p.ID || p.ID.IsZero()) {
-			continue
-		}
-		m.log.Info("removing the log of a deleted topic", zap.Stringer("partition", p.TopicPartition))
-		if err := m.store.Delete(p.TopicPartition, p.ID); err != nil {
-			m.log.Warn("cannot remove the log of a deleted topic", zap.Stringer("partition", p.TopicPartition), zap.Error(err))
-		}
-	}
 }
 
 // openLogs registers every partition with the store, which needs no I/O. The

@@ -66,26 +66,6 @@ func newBatch() record.Batch {
 	return record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, nil).Batch()
 }
 
-func TestOpenDeletesLogsOfDeletedTopics(t *testing.T) {
-	f := newFixture(t)
-	kept, deleted, recreated := f.createTopic("kept"), f.createTopic("deleted"), f.createTopic("recreated")
-	topics := []*metadata.Topic{kept, deleted, recreated}
-	for _, topic := range topics {
-		if _, err := f.store.Open(topicPartition(topic, 0), topic.ID, topic.Settings.Log); err != nil {
-			t.Fatal(err)
-		}
-	}
-	f.commit(metadata.TopicDeleted{ID: deleted.ID})
-	f.commit(metadata.TopicDeleted{ID: recreated.ID})
-	f.createTopic("recreated")
-	f.open()
-	for _, topic := range topics {
-		if _, got := f.store.Lookup(topicPartition(topic, 0), topic.ID); got != (topic == kept) {
-			t.Errorf("original log of %s exists: got %t, want %t", topic.Name, got, !got)
-		}
-	}
-}
-
 // A scrape can hold a topic from an image that predates its deletion.
 func TestSizeOfDeletedTopicCreatesNoLog(t *testing.T) {
 	f := newFixture(t)

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"path"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,8 +29,36 @@ const (
 	maxSmallFileBytes = 1 << 20 // size limit for reading these files
 )
 
+// logFileName matches the names of all files that the broker puts into a partition's directory.
+var logFileName = regexp.MustCompile(`^(` +
+	`partition\.metadata|(log-start-offset|leader-epoch|cleaner)-checkpoint|producer-times|` +
+	`\d{20}(\.(log|log\.cleaned|index|timeindex|txnindex|snapshot)|-\d{20}\.swap|(\.\d+)+\.cut)` +
+	`)(\.tmp)?$`)
+
+func isSegmentFile(name string) bool {
+	_, ok := parseBase(name, logSuffix)
+	return ok
+}
+
+// FirstSegments yields the partitions in a data directory that have a segment, each with the path of its first one.
+func FirstSegments(fsys vfs.FS, dir string) iter.Seq2[kafka.TopicPartition, string] {
+	return func(yield func(kafka.TopicPartition, string) bool) {
+		names, _ := fsys.ReadDir(dir) // what cannot be read yields nothing
+		for _, name := range names {
+			tp, ok := parsePartitionDir(name)
+			if !ok {
+				continue
+			}
+			files, _ := fsys.ReadDir(path.Join(dir, name))
+			if i := slices.IndexFunc(files, isSegmentFile); i >= 0 && !yield(tp, path.Join(dir, name, files[i])) {
+				return
+			}
+		}
+	}
+}
+
 // lockDir locks the data directory against other processes.
-func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
+func lockDir(fsys vfs.FS, dir string) (vfs.Lock, error) {
 	lock, err := fsys.Lock(path.Join(dir, lockFile))
 	if err != nil {
 		return nil, lockError(dir, err)
@@ -89,6 +119,8 @@ func encodeStart(tp kafka.TopicPartition, start int64) []byte {
 	return fmt.Appendf(nil, "0\n1\n%s %d %d\n", tp.Topic, tp.Partition, start)
 }
 
+var errCorruptStart = errors.New("is corrupt")
+
 // readStart returns the log start offset stored by DeleteRecords, or 0.
 func readStart(fsys vfs.FS, dir string) (int64, error) {
 	raw, err := vfs.ReadFile(fsys, path.Join(dir, startFile), maxSmallFileBytes)
@@ -100,11 +132,11 @@ func readStart(fsys vfs.FS, dir string) (int64, error) {
 	}
 	fields := strings.Fields(string(raw))
 	if len(fields) != 5 || fields[0] != "0" || fields[1] != "1" {
-		return 0, fmt.Errorf("%s is corrupt", path.Join(dir, startFile))
+		return 0, fmt.Errorf("%s %w", path.Join(dir, startFile), errCorruptStart)
 	}
 	start, err := strconv.ParseInt(fields[4], 10, 64)
 	if err != nil || start < 0 {
-		return 0, fmt.Errorf("%s: %q is not an offset", path.Join(dir, startFile), fields[4])
+		return 0, fmt.Errorf("%s %w: %q is not an offset", path.Join(dir, startFile), errCorruptStart, fields[4])
 	}
 	return start, nil
 }

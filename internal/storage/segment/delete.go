@@ -3,6 +3,7 @@ package segment
 import (
 	"encoding/hex"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -35,19 +36,15 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	if l.id != id {
 		return nil
 	}
-	dir := path.Join(s.o.Dir, deletedName(tp))
-	err := s.o.FS.Rename(l.dir(), dir)
-	if err != nil && !isNotExist(err) {
-		return l.report("delete", err)
+	if l.ownsDir() {
+		// Its bytes count as free before they leave the tenant's account, so no fair limit falls.
+		if err := s.discardDir(tp); err != nil && !isNotExist(err) {
+			return l.report("delete", err)
+		}
 	}
-	s.deletions.Add(1)
 	l.deleted.Store(true)
 	l.copies = nil
 	l.fail(l.errDeleted())
-	if err == nil {
-		// Its bytes count as free before they leave the tenant's account, so no fair limit falls.
-		s.remover.add(dir)
-	}
 	l.countUsage()
 	s.removeLog(l)
 	if l.state != nil {
@@ -59,6 +56,33 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	}
 	s.remover.start()
 	return nil
+}
+
+// ownsDir reports whether the directory of the log's name is the log's. If it has never been written to, one
+// of that name belongs to another program. The caller holds mu.
+func (l *Log) ownsDir() bool {
+	if l.checkpointed != nil || len(l.segments()) > 0 || l.copies != nil {
+		return true
+	}
+	id, _ := readMetadata(l.store.o.FS, l.dir())
+	return id == l.id
+}
+
+// discardDir hands a partition's directory to the remover.
+func (s *Store) discardDir(tp kafka.TopicPartition) error {
+	dir, err := s.renameDir(tp, deleteSuffix)
+	if err == nil {
+		s.remover.add(dir)
+	}
+	return err
+}
+
+// renameDir frees the name of a partition's directory, and returns its new path.
+func (s *Store) renameDir(tp kafka.TopicPartition, suffix string) (string, error) {
+	dir := path.Join(s.o.Dir, uniqueName(tp, suffix))
+	err := s.o.FS.Rename(path.Join(s.o.Dir, tp.String()), dir)
+	s.deletions.Add(1)
+	return dir, err
 }
 
 // syncDeletions makes the deletions so far durable. They share one sync, and take none until it matters.
@@ -84,11 +108,13 @@ func (s *Store) removeLog(l *Log) {
 	s.requestCheckpoint()
 }
 
-// deletedName returns <topic>-<partition>.<uuid>-delete, shortened to a valid file name
-// length.
-func deletedName(tp kafka.TopicPartition) string {
+// deletedName matches the results of uniqueName with deleteSuffix.
+var deletedName = regexp.MustCompile(`\.[0-9a-f]{32}` + deleteSuffix + `$`)
+
+// uniqueName returns <topic>-<partition>.<uuid><suffix>, shortened to a valid file name length.
+func uniqueName(tp kafka.TopicPartition, suffix string) string {
 	id := uuid.New()
-	tail := "." + hex.EncodeToString(id[:]) + deleteSuffix
+	tail := "." + hex.EncodeToString(id[:]) + suffix
 	name := tp.String()
 	return name[:min(len(name), maxNameLength-len(tail))] + tail
 }
@@ -102,7 +128,7 @@ func (l *Log) removeSegments(list []*segment, atOnce bool) error {
 	s := l.store
 	remove := s.o.FS.Remove
 	if !atOnce && sizeOf(list) >= minPacedBytes && s.remover.paces() {
-		dir := path.Join(s.o.Dir, deletedName(l.tp))
+		dir := path.Join(s.o.Dir, uniqueName(l.tp, deleteSuffix))
 		_ = s.o.FS.MkdirAll(dir) // without it, each rename fails
 		defer s.remover.start()
 		defer s.remover.add(dir)
@@ -136,7 +162,7 @@ func (s *Store) resumeDeletions() {
 		s.log.Warn("cannot list data directory", zap.Error(err))
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") {
+		if deletedName.MatchString(name) {
 			s.remover.add(path.Join(s.o.Dir, name))
 		}
 	}

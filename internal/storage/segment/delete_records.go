@@ -51,8 +51,14 @@ func (l *Log) persistStart(offset int64) (int64, error) {
 			return -1, err
 		}
 	}
+	var err error
+	if l.store.strict(l.tp) { // these records may be the only proof that a directory is obsolete; see sortOut
+		err = l.store.syncDeletions()
+	}
 	fsys := l.store.o.FS
-	err := vfs.WriteFile(fsys, path.Join(l.dir(), startFile), encodeStart(l.tp, offset))
+	if err == nil {
+		err = vfs.WriteFile(fsys, path.Join(l.dir(), startFile), encodeStart(l.tp, offset))
+	}
 	if err == nil {
 		err = errors.Join(fsys.SyncDir(l.dir()), fsys.SyncDir(l.store.o.Dir))
 	}

@@ -7,10 +7,11 @@
 // with Kafka's.
 //
 //	<data>/
-//	  LOCK                          flock; contains the holder's PID
+//	  LOCK                          flock; contains the holder's PID. <data> is locked too
 //	  meta.properties               version, cluster.id, node.id, leader.epoch,
 //	                                created.ms, validated.epoch, boot.id,
-//	                                all.synced, lost.writes, lost.epoch, wal.epoch
+//	                                all.synced, lost.writes, lost.epoch, wal.epoch,
+//	                                guessed.ids
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  wal/                          see package wal; empty after a clean shutdown
@@ -34,6 +35,7 @@
 //	    <base>.<position>.cut       data that recovery truncated; if the name is taken,
 //	                                the leader epoch follows the position
 //	  <topic>-<partition>.<uuid>-delete/   a deleted partition, or old segments; see remover
+//	  <topic>-<partition>.<uuid>-stray/    a log that belongs to no topic; see sortOut
 //
 // Offsets in names have 20 digits, and binary integers are big-endian. Index
 // entries hold the last offset of their batch.
@@ -124,6 +126,12 @@
 // says that this may have happened (lost_writes.go), until the coordinators have repaired their
 // state. lost.epoch keeps the leader epoch of that startup. An idempotent producer whose last
 // batch has a lower epoch may skip the sequences of its lost batches.
+//
+// # Other programs
+//
+// The store removes only files with the names that it gives them. A startup reads the metadata before it changes
+// any partition's directory, and removes one only if the deletion of its topic ID is recorded (stray.go).
+// Each periodic checkpoint and the shutdown look for files that have vanished (vanished.go).
 //
 // # Aborted transactions
 //

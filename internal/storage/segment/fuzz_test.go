@@ -36,6 +36,7 @@ func FuzzRecovery(f *testing.F) {
 	f.Add([]byte{}, true)
 	f.Fuzz(func(t *testing.T, raw []byte, strict bool) {
 		o := testOptions(vfs.Memory(), "/data")
+		kill(openStore(t, o))
 		if err := o.FS.MkdirAll("/data/orders-0"); err != nil {
 			t.Fatal(err)
 		}

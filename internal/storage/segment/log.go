@@ -36,6 +36,7 @@ type Log struct {
 	firstUnstable   atomic.Int64                   // see producer.State.Advance
 	appendingSince  atomic.Int64                   // Unix ns; 0 unless an append holds mu
 	checkpointedTo  atomic.Int64                   // the recovery point in the last checkpoint of this process
+	checkedEnd      atomic.Int64                   // the end offset at the load, or at the last findVanished
 	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
 	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded
 	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded

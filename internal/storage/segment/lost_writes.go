@@ -130,11 +130,13 @@ func (l *Log) warnResumed(b record.Batch, now time.Time) {
 }
 
 // MarkRestored makes the next broker on a copy of a data directory recover as after a power
-// failure. The error wraps *vfs.LockedError if the directory is in use.
+// failure. It replaces a meta.properties that is missing or blank. The error wraps *vfs.LockedError if the
+// directory is in use.
 //
 // It calls written with each file that it may have created, before a broker can use it.
 func MarkRestored(fsys vfs.FS, dir string, written func(name string) error) error {
-	if _, _, err := inspectDir(fsys, dir); err != nil {
+	_, _, err := inspectDir(fsys, dir)
+	if _, lost := errors.AsType[*NoPropertiesError](err); err != nil && !lost {
 		return err
 	}
 	// A broker that started now would miss the mark, and we would undo its leader epoch.
@@ -147,9 +149,11 @@ func MarkRestored(fsys vfs.FS, dir string, written func(name string) error) erro
 		return err
 	}
 	name := path.Join(dir, propertiesFile)
-	raw, err := vfs.ReadFile(fsys, name, maxSmallFileBytes)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", propertiesFile, err)
+	raw, err := readPropertiesFile(fsys, dir)
+	if _, lost := errors.AsType[*NoPropertiesError](err); lost {
+		raw = replacementProperties(time.Now(), vfs.Exists(fsys, walDir(dir))).encode()
+	} else if err != nil {
+		return err
 	}
 	if err := writeProperties(fsys, dir, BackupProperties(raw)); err != nil {
 		return fmt.Errorf("write %s: %w", propertiesFile, err)

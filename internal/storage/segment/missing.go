@@ -128,21 +128,12 @@ func readSegmentEnd(fsys vfs.FS, name string, base, verifyFrom int64) (int64, er
 
 // reportMissingDirs logs the partitions that have lost their directory since a clean
 // shutdown, because they are otherwise loaded only when they are used.
-func (s *Store) reportMissingDirs() error {
-	names, err := s.o.FS.ReadDir(s.o.Dir)
-	if err != nil {
-		return fmt.Errorf("list data directory %s: %w", s.o.Dir, err)
-	}
-	found := make(map[string]bool, len(names))
-	for _, name := range names {
-		found[name] = true
-	}
+func (s *Store) reportMissingDirs(found map[kafka.TopicPartition]bool) {
 	for _, l := range s.all() {
-		if !found[l.tp.String()] {
+		if !found[l.tp] && l.checkpointed != nil {
 			l.reportMissingDir()
 		}
 	}
-	return nil
 }
 
 // reportMissingDir logs that the directory of a checkpointed log is gone, unless it had no

@@ -49,6 +49,11 @@ type Options struct {
 	// recovery is deferred until then.
 	StrictTopics []string
 
+	// Topics returns the topics and internal logs that exist, and those whose deletion the metadata still
+	// has. Open calls it before it changes any partition's directory, and it may open the StrictTopics.
+	// If it is nil, every directory that is named like a partition is taken for one.
+	Topics func(*Store) ([]Topic, error)
+
 	// Recovering, if set, receives progress during recovery from an unclean shutdown. It
 	// may be called concurrently.
 	Recovering func(Recovery)

@@ -12,14 +12,17 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// listFiles finishes an interrupted swap, finds the segments and snapshots, removes
-// temporary files and checks the topic ID.
+// listFiles checks the topic ID, finishes an interrupted swap, finds the segments and snapshots,
+// and removes temporary files.
 func (r *recovery) listFiles() error {
 	names, err := r.fs.ReadDir(r.dir)
 	if isNotExist(err) {
 		return nil
 	}
 	if err != nil {
+		return err
+	}
+	if err := r.checkID(); err != nil {
 		return err
 	}
 	if s, ok := findSwap(r.fs, r.dir, names); ok {
@@ -29,7 +32,8 @@ func (r *recovery) listFiles() error {
 		return r.listFiles()
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, vfs.TempSuffix) || strings.HasSuffix(name, cleanedSuffix) {
+		temporary := strings.HasSuffix(name, vfs.TempSuffix) || strings.HasSuffix(name, cleanedSuffix)
+		if temporary && logFileName.MatchString(name) {
 			r.l.store.removeTempFile(path.Join(r.dir, name))
 		}
 		if base, ok := parseBase(name, logSuffix); ok {
@@ -39,6 +43,10 @@ func (r *recovery) listFiles() error {
 			r.snaps = append(r.snaps, offset)
 		}
 	}
+	return nil
+}
+
+func (r *recovery) checkID() error {
 	id, err := readMetadata(r.fs, r.dir)
 	if err != nil {
 		return err
@@ -49,7 +57,7 @@ func (r *recovery) listFiles() error {
 	case r.l.id.IsZero():
 		r.l.setID(id)
 	case !id.IsZero() && id != r.l.id:
-		return fmt.Errorf("directory %s belongs to topic ID %s, not %s", r.dir, id, r.l.id)
+		return fmt.Errorf("directory %s belongs to topic ID %s, not %s (move it away)", r.dir, id, r.l.id)
 	}
 	return nil
 }
@@ -124,6 +132,17 @@ func (r *recovery) reportShortened(m *checkpointEntry) {
 func (r *recovery) reportGap(base int64, text string) {
 	r.l.store.metrics.countGap()
 	r.l.logger().Error(text, zap.String("segment", path.Join(r.dir, baseName(base)+logSuffix)))
+}
+
+// replaceStart takes the log start offset from the checkpoint, because its own file is corrupt.
+func (r *recovery) replaceStart(cause error) (start int64) {
+	if m := r.l.checkpointed; m != nil {
+		start = m.start
+	}
+	r.l.logger().Warn("using the start offset of the checkpoint; if you have deleted records since, delete them again",
+		zap.Int64("start_offset", start), zap.Error(cause))
+	_ = vfs.WriteFile(r.fs, path.Join(r.dir, startFile), encodeStart(r.l.tp, start)) // otherwise the next load warns again
+	return start
 }
 
 // readEpochs loads the leader epochs below the recovery point. Without a valid file, the

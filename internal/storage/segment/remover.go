@@ -68,6 +68,9 @@ func (r *remover) add(dir string) {
 	}
 	var files []removal
 	for _, name := range names {
+		if !logFileName.MatchString(name) { // another program's file stays, and so does the directory
+			continue
+		}
 		file := path.Join(dir, name)
 		bytes := r.freedBy(file)
 		r.waiting.Add(bytes)

@@ -26,6 +26,7 @@ func (s *Store) Run(ctx context.Context) error {
 	<-ctx.Done()
 	s.close()
 	g.Wait()
+	s.checkFiles()
 	return s.stop()
 }
 
@@ -38,6 +39,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			s.checkFiles()
 			s.releaseWAL() // a backfill requests a checkpoint every second, which must not sync every quiet log
 		case <-s.stale:
 			if !ctxtime.Sleep(ctx, time.Second) {

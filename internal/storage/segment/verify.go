@@ -96,17 +96,16 @@ func inspectDir(fsys vfs.FS, dir string) (names []string, p properties, err erro
 	if err := RejectKafkaDir(fsys, dir); err != nil {
 		return nil, p, err
 	}
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
-	if isNotExist(err) && slices.Contains(names, storage.ClusterCacheDir) {
+	raw, err := readPropertiesFile(fsys, dir)
+	switch {
+	case err != nil:
+		return nil, p, err
+	case raw == nil && slices.Contains(names, storage.ClusterCacheDir):
 		return nil, p, fmt.Errorf("%s is the cache of a broker in cluster mode, not a single node's data directory (the records are in the bucket)", dir)
-	}
-	if isNotExist(err) {
+	case raw == nil:
 		return nil, p, fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
 	}
-	if err == nil {
-		p, err = decodeProperties(raw)
-	}
-	if err != nil {
+	if p, err = decodeProperties(raw); err != nil {
 		return nil, p, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	if err := fsys.Locked(path.Join(dir, lockFile)); err != nil {

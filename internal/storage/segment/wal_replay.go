@@ -117,23 +117,28 @@ func (s *Store) closeWAL(clean bool) {
 	}
 }
 
-// withReplayedDirs adds to the entries of the data directory those that the replay must create.
-func (s *Store) withReplayedDirs(names []string) []string {
+// addReplayedDirs adds to the partitions with a directory those whose directory the replay must create.
+func (s *Store) addReplayedDirs(found map[kafka.TopicPartition]bool, topics *catalog) {
 	if s.replay == nil {
-		return names
+		return
 	}
-	all := names
 	for tp, c := range s.replay.Logs {
-		_, exists := slices.BinarySearch(names, tp.String())
 		l := s.logs[tp]
 		// The directory of a synced log was durable. It has been deleted, or is reported as lost.
-		checkpointed := l != nil && l.id == c.ID && l.checkpointed.recoveryPoint > 0
+		checkpointed := l != nil && l.id == c.ID && l.checkpointed != nil && l.checkpointed.recoveryPoint > 0
 		hasGap := s.replay.Damage == "" && endOfRun(c.List, 0) < c.List[len(c.List)-1].Next
-		if !exists && !checkpointed && !hasGap && c.List[0].Base == 0 {
-			all = append(all, tp.String())
+		if topics.serves(tp, c.ID) && !checkpointed && !hasGap && c.List[0].Base == 0 {
+			found[tp] = true
 		}
 	}
-	return all
+}
+
+// copiesOf returns what the WAL of the earlier runs has of a partition, or nil.
+func (s *Store) copiesOf(tp kafka.TopicPartition) *wal.Copies {
+	if s.replay == nil {
+		return nil
+	}
+	return s.replay.Logs[tp]
 }
 
 // claimCopies gives the log its copies in the WAL, unless they are of a deleted topic. It gets the results of
@@ -143,11 +148,10 @@ func (s *Store) withReplayedDirs(names []string) []string {
 // another ID is newer than the copies. One without an ID has never been synced, and the WAL has
 // all that was acknowledged in it.
 func (l *Log) claimCopies(hasID bool, readErr error) error {
-	if l.store.replay == nil || l.store.replay.Logs[l.tp] == nil {
-		return nil
-	}
-	c := l.store.replay.Logs[l.tp]
+	c := l.store.copiesOf(l.tp)
 	switch {
+	case c == nil:
+		return nil
 	case c.ID == l.id:
 	case readErr != nil:
 		l.setID(kafka.TopicID{}) // the checkpoint's may be that of a deleted topic

@@ -3,7 +3,6 @@ package vfs
 import (
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"strings"
 	"sync"
@@ -210,7 +209,7 @@ func (c *Crash) SyncDir(name string) error {
 }
 
 // Lock implements FS. It is not recorded, because locks do not survive a crash.
-func (c *Crash) Lock(name string) (io.Closer, error) {
+func (c *Crash) Lock(name string) (Lock, error) {
 	if err := c.alive(); err != nil {
 		return nil, err
 	}

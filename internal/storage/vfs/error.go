@@ -5,7 +5,10 @@ import (
 	"strconv"
 )
 
-var errTooLarge = errors.New("file exceeds the size limit")
+var (
+	errTooLarge = errors.New("file exceeds the size limit")
+	errReplaced = errors.New("it has been removed or replaced")
+)
 
 // ErrFull reports that the disk or the disk quota is full (ENOSPC, EDQUOT).
 var ErrFull = errors.New("no space left on device")

@@ -31,16 +31,22 @@ type FS interface {
 	MkdirAll(name string) error
 	// SyncDir makes the entries of a directory durable.
 	SyncDir(name string) error
-	// Lock locks a file until the result is closed or the process exits. It returns
-	// *LockedError if the lock is held.
-	Lock(name string) (io.Closer, error)
-	// Locked returns *LockedError if the lock is held, and nil if it is free or the file
-	// does not exist. It changes nothing.
+	// Lock locks a file and its directory until the result is closed or the process exits. It
+	// returns *LockedError if either lock is held.
+	Lock(name string) (Lock, error)
+	// Locked returns *LockedError if Lock would. It changes nothing.
 	Locked(name string) error
 	// Free returns the available bytes on the file system that contains name.
 	Free(name string) (int64, error)
 	// Total returns the capacity in bytes of the file system that contains name.
 	Total(name string) (int64, error)
+}
+
+// Lock is the result of FS.Lock.
+type Lock interface {
+	io.Closer
+	// Check is File.CheckName for the locked directory.
+	Check() error
 }
 
 // File is an open file. It is safe for concurrent use.
@@ -52,6 +58,8 @@ type File interface {
 	Truncate(size int64) error
 	// Sync makes the content and size durable (fdatasync).
 	Sync() error
+	// CheckName fails if name is known to lead to no file, or to another one.
+	CheckName(name string) error
 }
 
 // RangeWriter is a File that can write parts of its content to the disk before a Sync.

@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"math"
@@ -238,24 +237,24 @@ func (m *memory) SyncDir(name string) error {
 	return nil
 }
 
-func (m *memory) Lock(name string) (io.Closer, error) {
+func (m *memory) Lock(name string) (Lock, error) {
 	if _, err := m.OpenWrite(name); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.find(name)
+	n := m.find(parent(name))
 	if n.locked {
 		return nil, &LockedError{Name: name}
 	}
 	n.locked = true
-	return &memoryLock{m, n}, nil
+	return memoryLock{&memoryFile{m, n}, parent(name)}, nil
 }
 
 func (m *memory) Locked(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if n := m.find(name); n != nil && n.locked {
+	if n := m.find(parent(name)); n != nil && n.locked {
 		return &LockedError{Name: name}
 	}
 	return nil
@@ -273,11 +272,13 @@ func (m *memory) Free(string) (int64, error) {
 func (m *memory) Total(string) (int64, error) { return m.capacity, nil }
 
 type memoryLock struct {
-	fs   *memory
-	node *node
+	*memoryFile
+	dir string
 }
 
-func (l *memoryLock) Close() error {
+func (l memoryLock) Check() error { return l.CheckName(l.dir) }
+
+func (l memoryLock) Close() error {
 	l.fs.mu.Lock()
 	defer l.fs.mu.Unlock()
 	l.node.locked = false

@@ -56,6 +56,15 @@ func (f *memoryFile) Sync() error {
 	return nil
 }
 
+func (f *memoryFile) CheckName(name string) error {
+	f.fs.mu.RLock()
+	defer f.fs.mu.RUnlock()
+	if f.fs.find(name) != f.node {
+		return pathError("check", name, errReplaced)
+	}
+	return nil
+}
+
 func (f *memoryFile) Close() error { return nil }
 
 // resize sets the file's size and modification time. The caller holds fs.mu.

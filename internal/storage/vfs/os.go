@@ -1,13 +1,10 @@
 package vfs
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 )
@@ -119,66 +116,6 @@ func (osFS) SyncDir(name string) error {
 	return err
 }
 
-// Lock uses flock and writes the PID to the file for LockedError.
-func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, fileMode)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		defer f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, &LockedError{Name: name, PID: holder(f)}
-		}
-		return nil, &os.PathError{Op: "lock", Path: name, Err: err}
-	}
-	lock := lockedFile{f}
-	err = f.Truncate(0)
-	if err == nil {
-		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
-	}
-	if err != nil && !errors.Is(wrapFull(err), ErrFull) { // the lock works without the PID
-		lock.Close()
-		return nil, err
-	}
-	return lock, nil
-}
-
-type lockedFile struct{ *os.File }
-
-// Close unlocks first. A child process that is just starting has a copy of the descriptor, which would keep the lock.
-func (f lockedFile) Close() error {
-	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // after an error, the last close releases it
-	return f.File.Close()
-}
-
-// Locked briefly takes a shared lock, which needs only read access.
-func (osFS) Locked(name string) error {
-	f, err := os.Open(name)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer lockedFile{f}.Close()
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return &LockedError{Name: name, PID: holder(f)}
-	}
-	if err != nil {
-		return &os.PathError{Op: "lock", Path: name, Err: err}
-	}
-	return nil
-}
-
-func holder(f *os.File) int {
-	buf := make([]byte, 32)
-	n, _ := f.ReadAt(buf, 0)
-	pid, _ := strconv.Atoi(string(bytes.TrimSpace(buf[:n])))
-	return pid
-}
-
 func (osFS) Free(name string) (int64, error) {
 	st, err := statfs(name)
 	return int64(st.Bavail) * int64(st.Bsize), err
@@ -207,6 +144,18 @@ func (f osFile) Size() (int64, error) {
 		return 0, err
 	}
 	return info.Size(), nil
+}
+
+func (f osFile) CheckName(name string) error {
+	named, err := os.Stat(name)
+	if errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	opened, openedErr := f.Stat()
+	if err == nil && openedErr == nil && !os.SameFile(named, opened) {
+		return pathError("check", name, errReplaced)
+	}
+	return nil
 }
 
 func (f osFile) WriteAt(p []byte, off int64) (int, error) {

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -13,11 +14,13 @@ func TestLockEndsDespiteACopyOfItsDescriptor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inherited, err := syscall.Dup(int(lock.(interface{ Fd() uintptr }).Fd()))
-	if err != nil {
-		t.Fatal(err)
+	for _, file := range []*os.File{lock.(osLock).dir, lock.(osLock).file} {
+		inherited, err := syscall.Dup(int(file.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer syscall.Close(inherited)
 	}
-	defer syscall.Close(inherited)
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 )
 
@@ -27,7 +26,7 @@ func (r readOnlyFS) OpenWrite(name string) (File, error) { return r.Open(name) }
 func (readOnlyFS) Rename(from, _ string) error           { return readOnlyError("rename", from) }
 func (readOnlyFS) Remove(name string) error              { return readOnlyError("remove", name) }
 func (readOnlyFS) MkdirAll(name string) error            { return readOnlyError("mkdir", name) }
-func (readOnlyFS) Lock(name string) (io.Closer, error)   { return nil, readOnlyError("lock", name) }
+func (readOnlyFS) Lock(name string) (Lock, error)        { return nil, readOnlyError("lock", name) }
 func (readOnlyFS) SyncDir(string) error                  { return nil }
 
 type readOnlyFile struct {

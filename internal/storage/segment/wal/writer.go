@@ -71,6 +71,7 @@ type Writer struct {
 // file belongs to Commit while writing is set, and to Release once it is closed and not written.
 type file struct {
 	vfs.File
+	name string
 	salt uint64
 	pos  int64 // of the next group
 	size int64 // bytes that have been written once
@@ -80,6 +81,7 @@ type file struct {
 	last    uint64 // the sequence number of its last group
 	writing bool
 	closed  bool // it takes no more groups
+	gone    bool // see CheckFiles
 }
 
 // NewWriter returns a Writer without files. It creates them as they are needed.
@@ -139,18 +141,8 @@ func (w *Writer) grow() error {
 	if number >= w.maxFiles || w.o.Allocate(w.fileBytes) != nil {
 		return ErrFull
 	}
-	name := path.Join(w.o.Dir, fileName(w.o.Epoch, number))
-	opened, err := w.o.FS.OpenWrite(name)
-	if err != nil {
-		return err
-	}
-	f := &file{File: opened, size: blockSize, needs: map[Log]int64{}}
-	err = f.reset(0)
-	if err == nil {
-		err = w.o.FS.SyncDir(w.o.Dir)
-	}
-	if err != nil {
-		opened.Close()
+	f := &file{name: path.Join(w.o.Dir, fileName(w.o.Epoch, number)), needs: map[Log]int64{}}
+	if err := w.create(f); err != nil {
 		return err
 	}
 	w.mu.Lock()
@@ -158,6 +150,23 @@ func (w *Writer) grow() error {
 	w.all = append(w.all, f)
 	w.free = append(w.free, f)
 	return nil
+}
+
+// create durably gives f an empty file.
+func (w *Writer) create(f *file) error {
+	opened, err := w.o.FS.OpenWrite(f.name)
+	if err != nil {
+		return err
+	}
+	f.File, f.size = opened, blockSize
+	err = f.reset(f.last)
+	if err == nil {
+		err = w.o.FS.SyncDir(w.o.Dir)
+	}
+	if err != nil {
+		opened.Close()
+	}
+	return err
 }
 
 // reset durably invalidates the file's groups.
@@ -232,7 +241,7 @@ func (w *Writer) Release(prepare func() error) error {
 			if err := prepare(); err != nil {
 				return err
 			}
-			err = f.reset(f.last)
+			err = w.recycle(f)
 		}
 		w.mu.Lock()
 		w.used = slices.Delete(w.used, 0, 1)
@@ -247,6 +256,45 @@ func (w *Writer) Release(prepare func() error) error {
 			return fmt.Errorf("release a file of the write-ahead log: %w", err)
 		}
 	}
+}
+
+// recycle invalidates a file's groups, or replaces a file that is gone.
+func (w *Writer) recycle(f *file) error {
+	if !f.gone {
+		return f.reset(f.last)
+	}
+	f.Close()
+	f.gone = false
+	if err := errors.Join(w.o.FS.MkdirAll(w.o.Dir), w.o.FS.SyncDir(path.Dir(w.o.Dir))); err != nil {
+		return err
+	}
+	return w.create(f)
+}
+
+// CheckFiles returns an error for each file that another program has removed, replaced or emptied. Such a
+// file takes no more groups, and the next release creates it again. It must not overlap a Release.
+func (w *Writer) CheckFiles() (errs error) {
+	w.mu.Lock()
+	files := slices.Concat(w.used, w.free)
+	w.mu.Unlock()
+	for _, f := range files {
+		err := f.CheckName(f.name)
+		if size, sizeErr := f.Size(); err == nil && sizeErr == nil && size < blockSize {
+			err = fmt.Errorf("%s has been emptied", f.name)
+		}
+		if err == nil {
+			continue
+		}
+		errs = errors.Join(errs, err)
+		w.mu.Lock()
+		f.gone, f.closed = true, true
+		if i := slices.Index(w.free, f); i >= 0 {
+			w.free = slices.Delete(w.free, i, i+1)
+			w.used = slices.Insert(w.used, 0, f) // it waits for no log
+		}
+		w.mu.Unlock()
+	}
+	return errs
 }
 
 // releasable returns the oldest file if it waits for no log. keep says that an offline log needs it.
