@@ -19,7 +19,7 @@ func TestBrokersUserCanOpenADirectoryThatRootHasMarked(t *testing.T) {
 	if err := os.Chown(properties, 1001, 1002); err != nil {
 		t.Skipf("cannot give a file to another user: %v", err)
 	}
-	if err := markRestored(dir); err != nil {
+	if _, err := markRestored(dir); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{properties, filepath.Join(dir, "LOCK")} {
