@@ -10,6 +10,14 @@ import { strong } from "./widgets.js";
 const MIN_WRITABLE = 0.1;
 const MAX_PENDING_SHOWN = 3;
 
+/** @type {Record<string, string>} */
+const UNAPPLIED_REASONS = {
+  override: 'An override hides the quota (remove it with "kaasd quota unset --user NAME --all")',
+  other_password: "The Kafka API or the broker's settings have another password",
+  cannot_log_in: 'Cannot log in ("kaasd config validate" says why)',
+  ignored_denial: "A DENY rule has no effect",
+};
+
 /**
  * @param {Tone} tone
  * @param {string} title
@@ -57,6 +65,15 @@ function pendingBanner({ tenants_file }) {
   return banner("warn", title, ['"kaasd tenant list" shows how to finish them.', ...reasons].join("\n"));
 }
 
+/** @param {Status} status */
+function unappliedBanner({ credentials: { unapplied = [] } }) {
+  const lines = unapplied.map(({ reason, count: total, users }) => {
+    const rest = total > users.length ? ` and ${count(total - users.length)} more` : "";
+    return `${UNAPPLIED_REASONS[reason] ?? reason}: ${printable(users.join(", "))}${rest}`;
+  });
+  return lines.length > 0 && banner("warn", "The credentials file does not apply to all users.", lines.join("\n"));
+}
+
 /** @param {number} clients */
 function rejectionBanner(clients) {
   const title = `${plural(clients, "client")} ${clients === 1 ? "was" : "were"} rejected in the last minute.`;
@@ -78,6 +95,7 @@ export function banners({ status, notReady, usage }, view) {
     diskBanner(status),
     rejected > 0 && !listsRejections && rejectionBanner(rejected),
     ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
+    unappliedBanner(status),
     pendingBanner(status),
     inactive > 0 && banner("warn", `Inactive stored quotas: ${count(inactive)}.`, "To enforce them, start the broker with --quota-model kafka."),
   ];
