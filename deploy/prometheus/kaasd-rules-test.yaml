@@ -93,6 +93,32 @@ tests:
               summary: client loadgen uses 96% of its request quota
               description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: credentials that do not apply
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_credentials_unapplied_users{instance="a",reason="override",user="alice"}', values: '1x300'}
+      - {series: 'kaasd_credentials_unapplied_users{instance="b",reason="override",user="alice"}', values: '1x300'}
+      - {series: 'kaasd_credentials_unapplied_users{instance="a",reason="override",user="bob"}', values: '_x120 1x180'}
+      - {series: 'kaasd_credentials_unapplied_users{instance="a",reason="cannot_log_in",user="carol"}', values: '1x300'}
+    alert_rule_test:
+      - eval_time: 3h50m
+        alertname: KaasdCredentialsOverridden
+      - eval_time: 4h10m
+        alertname: KaasdCredentialsOverridden
+        exp_alerts:
+          - exp_labels: {severity: warning, reason: override, user: alice}
+            exp_annotations:
+              summary: An override hides the quota of alice in the credentials file
+              description: Put the value that you want into the file. Then run kaasd quota unset --user alice --all.
+              runbook: docs/alerts.md#kaasdcredentialsoverridden
+      - eval_time: 5m
+        alertname: KaasdCredentialsNotApplied
+        exp_alerts:
+          - exp_labels: {severity: warning, reason: cannot_log_in, user: carol}
+            exp_annotations:
+              summary: The entry of carol in the credentials file does not apply (cannot_log_in)
+              description: The rest of the file is active. The runbook has the remedy for each reason.
+              runbook: docs/alerts.md#kaasdcredentialsnotapplied
   - name: tenant file
     interval: 1m
     input_series:

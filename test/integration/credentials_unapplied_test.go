@@ -67,6 +67,8 @@ func TestGaugeNamesLoginsAndDenialsThatDoNotApply(t *testing.T) {
 	expectUnapplied(t, b, "cannot_log_in", "typo", "User:x", "no-listener")
 	expectUnapplied(t, b, "ignored_denial", "admin")
 
+	golden(t, "metrics-unapplied.txt", scrape(t, b).families(unappliedGauge))
+
 	var many []string
 	for i := range 30 {
 		many = append(many, fmt.Sprintf(`{"username":"u%d","authType":"plain"}`, i))

@@ -201,7 +201,7 @@ func inBothPlaces(t *testing.T, p place, test func(t *testing.T, clustered bool)
 }
 
 func allIncidents() []incident {
-	return slices.Concat(brokerIncidents, storageIncidents, tenantIncidents, clusterIncidents)
+	return slices.Concat(brokerIncidents, credentialsIncidents, storageIncidents, tenantIncidents, clusterIncidents)
 }
 
 func TestIncidents(t *testing.T) {
