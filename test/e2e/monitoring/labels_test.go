@@ -28,6 +28,7 @@ func rareSeries() []string {
 		`kaasd_unsupported_requests_total{api="` + kafka.KeyApiVersions.String() + `"}`,
 		`kaasd_group_failed_records_total{outcome="dropped"}`,
 		`kaasd_cluster_peer_requests_total{result="unavailable"}`,
+		`kaasd_credentials_unapplied_users{reason="override"}`,
 		`kaasd_team_group_failed_records_total{outcome="dropped"}`,
 		`kaasd_team_application_throttled_ratio{application="kaasd-metrics"}`,
 		`kaasd_team_application_rejected{application="kaasd-metrics"}`,
