@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"context"
+	"fmt"
 	"path"
 	"strings"
 	"testing"
@@ -90,7 +92,8 @@ func TestCommitsAreDurableAfterTheWALHasVanished(t *testing.T) {
 		for _, name := range names {
 			must(t, c.Remove(path.Join("/data/wal", name)))
 		}
-		must(t, c.SyncDir("/data/wal"))
+		must(t, c.Remove("/data/wal"))
+		must(t, c.SyncDir("/data"))
 		expectOffline(t, s, "")
 		s.releaseWAL()
 		commitAll(t, logs, "fifth")
@@ -98,12 +101,14 @@ func TestCommitsAreDurableAfterTheWALHasVanished(t *testing.T) {
 		commitAll(t, logs, "sixth")
 		killIdle(s)
 
-		s = openStore(t, alwaysOptions(c.AfterPowerCut(1)))
-		defer stop(t, s)
-		l, err := s.Open(logs[0].tp, logs[0].id, alwaysConfig())
-		must(t, err)
-		if diff := cmp.Diff(append(allFour, "fifth", "sixth"), values(t, l, 0)); diff != "" || s.MayHaveLostWrites() {
-			t.Errorf("writes may be lost: %t\n%s", s.MayHaveLostWrites(), diff)
+		for seed := range uint64(8) {
+			s = openStore(t, alwaysOptions(c.AfterPowerCut(seed)))
+			l, err := s.Open(logs[0].tp, logs[0].id, alwaysConfig())
+			must(t, err)
+			if diff := cmp.Diff(append(allFour, "fifth", "sixth"), values(t, l, 0)); diff != "" || s.MayHaveLostWrites() {
+				t.Errorf("seed %d: writes may be lost: %t\n%s", seed, s.MayHaveLostWrites(), diff)
+			}
+			stop(t, s)
 		}
 	})
 }
@@ -148,5 +153,18 @@ func TestDeletionsAreDurableBeforeTheMetadataLogIsTruncated(t *testing.T) {
 	calls := strings.Join(c.Calls()[before:], "\n") + "\n"
 	if strings.Index(calls, "syncdir .\n") > strings.Index(calls, startFile) {
 		t.Errorf("the data directory is synced too late:\n%s", calls)
+	}
+}
+
+func TestShutdownNoticesAVanishedSegment(t *testing.T) {
+	o := testOptions(vfs.Memory(), "/data")
+	s := openStore(t, o)
+	l := openLog(t, s, defaultConfig())
+	appendBatch(t, l, batch(1, 0, "value"))
+	must(t, o.FS.Remove(l.last().logPath))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := s.Run(ctx); !strings.Contains(fmt.Sprint(err), l.last().logPath) || vfs.Exists(o.FS, "/data/clean") {
+		t.Errorf("got %v, want an unclean shutdown that names the file", err)
 	}
 }
