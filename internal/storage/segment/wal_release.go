@@ -12,11 +12,14 @@ const (
 	// A release begins when this part of the WAL is used. The later, the more each sync of a log covers.
 	releaseFrom = 0.5
 
-	// A release syncs one log at a time, which leaves the disk's queue to the commits. From hurryFrom on,
-	// the WAL is about to run out, and it syncs flushConcurrency logs.
+	// A release syncs one log at a time, which leaves the disk's queue to the commits. After slowAfter, it syncs
+	// flushConcurrency logs. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
+	slowAfter = 2 * time.Second
+
+	// From hurryFrom on, the WAL is about to run out, and then every commit would take a sync. So the release
+	// gets twice Options.FlushThreads more, whose syncs share the commits of the file system's journal. With 2,000
+	// busy logs on a disk of 3,000 operations per second, 32 syncs give 23 MB/s, and 8 or 16 give 13.
 	hurryFrom = 0.8
-	// It also does after hurryAfter. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
-	hurryAfter = 2 * time.Second
 
 	// A log's copied batches are written to its own file from maxCopiedUnwritten on. Its next sync would otherwise
 	// have megabytes to write, and a larger commit waits for that. On a volume of 125 MB/s, this lowers the p99 of
@@ -77,14 +80,19 @@ func (s *Store) releaseLocked() {
 		logs = append(logs, l.(walLog).Log)
 	}
 	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(a.serial, b.serial) })
-	start := time.Now()
-	hurries := func() bool { return w.Fill() >= hurryFrom || time.Since(start) > hurryAfter }
+	start, limit, hurried := time.Now(), 1, 2*s.o.FlushThreads
 	var wg sync.WaitGroup
-	synced, running := make(chan struct{}, flushConcurrency), 0
+	synced, running := make(chan struct{}, max(hurried, flushConcurrency)), 0
 	for _, l := range logs {
-		for running == flushConcurrency || running > 0 && !hurries() {
+		switch {
+		case limit < hurried && w.Fill() >= hurryFrom:
+			limit = hurried
+			s.syncs.Resize(s.o.FlushThreads + hurried)
+		case limit == 1 && time.Since(start) > slowAfter:
+			limit = flushConcurrency
+		}
+		for ; running >= limit; running-- {
 			<-synced
-			running--
 		}
 		if s.isClosing() { // the shutdown syncs every log
 			break
@@ -99,6 +107,9 @@ func (s *Store) releaseLocked() {
 		})
 	}
 	wg.Wait()
+	if !s.isClosing() {
+		s.syncs.Resize(s.o.FlushThreads)
+	}
 	// A deleted log needs no sync. If a power failure undid its deletion, it would seem to have lost records.
 	if err := w.Release(s.syncDeletions); err != nil {
 		s.groups.warn(err)
