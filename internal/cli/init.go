@@ -12,12 +12,7 @@ import (
 	"kaasd/internal/input/textfile"
 )
 
-func newInit(a *app) *cobra.Command {
-	o := setup.Options{Dir: "."}
-	c := &cobra.Command{
-		Use:   "init [DIR]",
-		Short: "write the configuration of a broker that teams can share",
-		Long: `Write the configuration of a broker that teams can share into DIR, or the
+const initHelp = `Write the configuration of a broker that teams can share into DIR, or the
 current directory. The three files have mode 0600:
 
   kaasd.yaml        one SCRAM-SHA-512 listener, the authorizer and
@@ -53,7 +48,14 @@ http.config.file, if the configuration lacks that setting.
 
 In the image, both listeners default to all interfaces. Without --advertise, the
 broker chooses its address for each connection. The certificate and its key stay
-where they are. The certificate must be valid for the host in the client file.`,
+where they are. The certificate must be valid for the host in the client file.`
+
+func newInit(a *app) *cobra.Command {
+	o := setup.Options{Dir: "."}
+	c := &cobra.Command{
+		Use:   "init [DIR]",
+		Short: "write the configuration of a broker that teams can share",
+		Long:  initHelp,
 		Example: `  kaasd init
   kaasd init /etc/kaasd --tenants-file /etc/kaasd/tenants.yaml
   kaasd init /srv/kaasd --listen :9094 --advertise kafka.example \
