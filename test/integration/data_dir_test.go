@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -142,11 +143,11 @@ func TestOtherProgramsFilesStay(t *testing.T) {
 		d.deleteTopic("old")
 		end(d)
 		d.run(`cp -a orders-0 orders-0.bak-20270105; echo torn >>orders-0.bak-20270105/` + firstSegment + `
-			cp -a __kaasd_groups-0 __kaasd_groups-0.bak-1 || cp -a __kaasd_metadata-0 __kaasd_groups-0.bak-1
+			cp -a orders-0 orders-20270105; cp -a __kaasd_groups-0 __kaasd_groups-0.bak-1 || cp -a __kaasd_metadata-0 __kaasd_groups-0.bak-1
 			mkdir ../other notes.to-delete; ln -s ../other disk-0; echo x >report-2027
 			for f in ../other/a.tmp ../other/b notes.to-delete/` + firstSegment + ` orders-0/notes.tmp; do echo x >$f; done`)
 		kept := map[string]map[string]string{}
-		for _, dir := range []string{"orders-0.bak-20270105", "old.bak-0", "__kaasd_groups-0.bak-1", "disk-0", "notes.to-delete"} {
+		for _, dir := range []string{"orders-0.bak-20270105", "orders-20270105", "old.bak-0", "__kaasd_groups-0.bak-1", "disk-0", "notes.to-delete"} {
 			kept[dir] = d.files(dir)
 		}
 		d.start()
@@ -281,16 +282,15 @@ func TestLogWhoseFilesVanishGoesOffline(t *testing.T) {
 			d := newDataDir(t, frequentCheckpoints)
 			d.run(command)
 			harness.Eventually(t, func() error {
-				code := kafka.KafkaStorageError
-				if named != metadataSegment {
-					got, _ := d.produce("orders", batch(100))
-					code = got.ErrorCode
-				}
-				if code != kafka.KafkaStorageError || scrape(t, d.broker).sum("kaasd_storage_offline_logs") == 0 {
+				got, _ := d.produce("orders", batch(100))
+				if got.ErrorCode != kafka.KafkaStorageError || scrape(t, d.broker).sum("kaasd_storage_offline_logs") == 0 {
 					return errors.New("the log is online")
 				}
 				return nil
 			})
+			if named == metadataSegment && len(d.fetchOne(11, fetchRequest("orders", 0)).Records.Bytes) == 0 {
+				t.Error("the records cannot be saved")
+			}
 			if err := d.broker.TryStop(); err == nil {
 				t.Error("the broker has stopped cleanly")
 			}
@@ -301,15 +301,47 @@ func TestLogWhoseFilesVanishGoesOffline(t *testing.T) {
 	}
 }
 
+func TestWALReplacesVanishedRecords(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"rm orders-0/*.log", "rm -r orders-0"} {
+		d := newDataDir(t)
+		d.stop()
+		d.start()
+		appendMany(t, d.rawClient, "orders", 5, 100)
+		d.run(command)
+		if err := d.broker.TryStop(); err == nil {
+			t.Errorf("%s: the broker has stopped cleanly", command)
+		}
+		d.start()
+		if got := len(batches(t, d.fetchOne(11, fetchRequest("orders", 9)).Records.Bytes)); got != 5 {
+			t.Errorf("%s: got %d of the 5 batches since the last checkpoint", command, got)
+		}
+		d.expectLoss(true)
+	}
+}
+
+func TestDeletionThatACleanCheckpointLacksIsFinished(t *testing.T) {
+	t.Parallel()
+	d := newDataDir(t)
+	d.stop()
+	d.run("cp -a orders-0 earlier; cp checkpoint earlier.checkpoint")
+	d.start()
+	d.deleteTopic("orders")
+	d.stop()
+	d.run("mv earlier orders-0; (grep -v orders checkpoint | sed '$d'; grep orders earlier.checkpoint) >checkpoint.body")
+	body := d.files(".")["checkpoint.body"]
+	sum := crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli))
+	noErrors(t, os.WriteFile(filepath.Join(d.dir, "checkpoint"), fmt.Appendf(nil, "%scrc32c %08x\n", body, sum), 0o600))
+	d.start()
+	d.awaitGone("orders-0*")
+	d.expectLoss(false)
+}
+
 func TestRebuildableFilesMayVanish(t *testing.T) {
 	t.Parallel()
 	d := newDataDir(t, frequentCheckpoints)
 	d.newTopic("rolled", topicConfig("segment.bytes", "1048576"))
 	appendMany(t, d.rawClient, "rolled", 4, 600_000)
-	for range 2 { // the second checkpoint follows a check of the whole log
-		d.run("rm -f checkpoint; until [ -e checkpoint ]; do sleep 0.01; done")
-		time.Sleep(30 * time.Millisecond)
-	}
 	clusterID := d.broker.ClusterID()
 	d.run("rm -r wal meta.properties LOCK rolled-0/*.index; until [ -e meta.properties ] && [ -e wal ]; do sleep 0.01; done")
 	if err := startError(t, withDataDir(d.dir)); !strings.Contains(fmt.Sprint(err), "is in use") {

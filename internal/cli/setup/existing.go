@@ -26,7 +26,7 @@ func (r *Result) extend(o Options, tenants []*stored.Tenant, login clientfile.Lo
 	r.DataDir = cmp.Or(o.DataDir, cfg.DataDir)
 	// A new flag, such as --tls-cert, must not seem to be active, or reach a client file.
 	if key, value := r.missingSetting(o, cfg); key != "" {
-		return fmt.Errorf("%s lacks %q in %s, and init changes no existing setting (repeat the flags of the first run; "+
+		return fmt.Errorf("%s lacks %q in %s, and init changes no existing setting (give each flag the value that the file has now; "+
 			"to add TLS, give the broker another listener, and move logins to it with kaasd profile convert)",
 			r.Config, value, key)
 	}

@@ -14,6 +14,9 @@ import (
 // straySuffix ends the name of a log that has been set aside, as in Kafka.
 const straySuffix = "-stray"
 
+// firstDate is far above the index of any partition, and below a date, as in the copy orders-20270105.
+const firstDate = 200_000
+
 // Topic is a topic or an internal log that the metadata knows.
 type Topic struct {
 	Name       string
@@ -133,12 +136,13 @@ func (s *Store) sortOut(d foundDir, c *catalog) {
 	dir := path.Join(s.o.Dir, d.tp.String())
 	log := s.log.With(zap.String("dir", dir))
 	topic, known := c.byID[d.id]
-	names, _ := s.o.FS.ReadDir(dir) // it may be a file
+	names, readErr := s.o.FS.ReadDir(dir) // it may be a file
 	isLog := !d.id.IsZero() || slices.ContainsFunc(names, isSegmentFile)
-	isCopy := known && topic.Name != d.tp.Topic
+	isCopy := known && (topic.Name != d.tp.Topic || d.tp.Partition >= firstDate)
+	putBack := s.clean && s.logs[d.tp] == nil
 	nameNeeded := c.byName[d.tp.Topic].has(d.tp)
 	switch {
-	case topic.Deleted && topic.has(d.tp) && !s.clean: // after a clean shutdown, it has been put back
+	case topic.Deleted && topic.has(d.tp) && !putBack:
 		log.Info("removing the log of a deleted topic")
 		if err := s.discardDir(d.tp); err != nil {
 			log.Warn("cannot remove the log of a deleted topic", zap.Error(err))
@@ -147,7 +151,7 @@ func (s *Store) sortOut(d foundDir, c *catalog) {
 		// A log without an ID has never been synced, so nothing in it was acknowledged as durable.
 		lost := !d.id.IsZero() && !isCopy && !topic.Deleted
 		s.setAside(d, lost, log)
-	default:
+	case len(names) > 0 || readErr != nil:
 		log.Warn("ignoring an entry that is named like a partition, but belongs to no topic (move it out of the data directory)",
 			zap.Error(d.err))
 	}
@@ -157,7 +161,7 @@ func (s *Store) sortOut(d foundDir, c *catalog) {
 func (s *Store) setAside(d foundDir, lost bool, log *zap.Logger) {
 	if lost {
 		s.metrics.countGap()
-		log.Error("records are lost: the metadata lacks the topic of this log (restore the data directory from a backup)",
+		log.Error("the metadata lacks the topic of this log; unless it is a copy that you have made, its records are lost",
 			zap.Stringer("topic_id", d.id))
 	}
 	if copies := s.copiesOf(d.tp); copies != nil && copies.ID == d.id {

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -8,8 +9,12 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
+
+// errUnrecoverable rejects appends to all topics once a strict log has vanished. Reads go on, to let the records be saved.
+var errUnrecoverable = kafka.Errorf(kafka.KafkaStorageError, "the metadata log is lost, so a restart would find no topic")
 
 // checkFiles looks for files that another program has removed, replaced or emptied. Writes and syncs use
 // open descriptors and would go on succeeding, but a restart would not find their records.
@@ -65,6 +70,11 @@ func (l *Log) checkFiles(moved error) {
 		l.store.metrics.countGap()
 	}
 	l.failPermanently("check", fmt.Errorf("another program has changed the data directory: %w", err))
+	if moved == nil && l.store.strict(l.tp) {
+		l.store.unrecoverable.Store(true)
+		l.logger().Error("all topics are read-only, and the broker cannot start on this directory again " +
+			"(save the records with kaasd topic copy before you stop it, or restore a backup)")
+	}
 }
 
 // findVanished checks the segments that have got records since the last check, and the active one. A topic
@@ -102,14 +112,32 @@ func (s *segment) checkFile() error {
 		return nil
 	}
 	defer s.release()
-	if err := file.CheckName(s.logPath); err != nil {
-		return err
-	}
-	// If a file is emptied, as by logrotate, the next append gives it the right size again.
+	return cmp.Or(file.CheckName(s.logPath), s.checkHeaders(file, want))
+}
+
+// maxCheckedHeaders bounds the reads of one checkHeaders.
+const maxCheckedHeaders = 32
+
+// checkHeaders finds a file that was emptied, as by logrotate, or overwritten with an older copy. The next append has
+// given it the right size again, but has left zeros. They take the last header that was checked, or one of the
+// next ones, unless the copy is newer than those.
+func (s *segment) checkHeaders(file vfs.File, size int64) error {
 	header := make(record.Batch, record.HeaderSize)
-	if _, err := readFull(file, header, 0); err == nil && header.Magic() == 0 {
-		return fmt.Errorf("%s has been emptied", s.logPath)
+	pos, last := s.checkedHeader, s.checkedHeader
+	for range maxCheckedHeaders {
+		if pos >= size {
+			break
+		}
+		if _, err := readFull(file, header, pos); err != nil {
+			return nil // a read reports that, and a restart may not meet it
+		}
+		if header.Magic() != record.Magic2 {
+			return fmt.Errorf("%s has lost its batch at byte %d", s.logPath, pos)
+		}
+		last = pos
+		pos = max(pos+header.Size(), s.checkedSize)
 	}
+	s.checkedHeader, s.checkedSize = last, size
 	return nil
 }
 

@@ -26,19 +26,25 @@ func expectOffline(t *testing.T, s *Store, want string) {
 	}
 }
 
-func TestEmptiedSegmentIsNoticedAfterFurtherAppends(t *testing.T) {
-	eachFS(t, func(t *testing.T, o Options) {
-		s := openStore(t, o)
-		defer kill(s)
+func TestShortenedSegmentIsNoticedAfterFurtherAppends(t *testing.T) {
+	for _, tt := range []struct{ checked, unchecked, kept int }{{0, 1, 0}, {5, 0, 2}, {100, 100, 60}, {100, 10, 105}} {
+		s := openStore(t, testOptions(vfs.Memory(), "/data"))
 		l := openLog(t, s, defaultConfig())
-		appendBatch(t, l, batch(1, 0, "first"))
-		file, err := o.FS.OpenWrite(l.last().logPath)
+		b := batch(1, 0, "value")
+		for range tt.checked {
+			appendBatch(t, l, b)
+		}
+		expectOffline(t, s, "")
+		for range tt.unchecked {
+			appendBatch(t, l, b)
+		}
+		file, err := s.o.FS.OpenWrite(l.last().logPath)
 		must(t, err)
-		must(t, file.Truncate(0))
-		must(t, file.Close())
-		appendBatch(t, l, batch(1, 0, "second"))
-		expectOffline(t, s, ".log has been emptied")
-	})
+		must(t, file.Truncate(int64(tt.kept)*b.Size()))
+		appendBatch(t, l, b)
+		expectOffline(t, s, ".log has lost its batch")
+		killIdle(s)
+	}
 }
 
 func TestOnlyATopicOutlivesItsOldSegments(t *testing.T) {
@@ -111,6 +117,18 @@ func TestCommitsAreDurableAfterTheWALHasVanished(t *testing.T) {
 			stop(t, s)
 		}
 	})
+}
+
+func TestUnusedWALGetsItsDirectoryAgain(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	must(t, c.Remove("/data/wal"))
+	must(t, c.SyncDir("/data"))
+	expectOffline(t, s, "")
+	killIdle(s)
+	if openStore(t, alwaysOptions(c.AfterPowerCut(0))).MayHaveLostWrites() {
+		t.Error("the replay has missed the directory")
+	}
 }
 
 func TestCorruptStartOffsetComesFromTheCheckpoint(t *testing.T) {

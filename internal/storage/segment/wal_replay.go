@@ -124,10 +124,12 @@ func (s *Store) addReplayedDirs(found map[kafka.TopicPartition]bool, topics *cat
 	}
 	for tp, c := range s.replay.Logs {
 		l := s.logs[tp]
-		// The directory of a synced log was durable. It has been deleted, or is reported as lost.
+		// The directory of a synced log was durable. Only the metadata knows whether it is deleted or lost.
 		checkpointed := l != nil && l.id == c.ID && l.checkpointed != nil && l.checkpointed.recoveryPoint > 0
 		hasGap := s.replay.Damage == "" && endOfRun(c.List, 0) < c.List[len(c.List)-1].Next
-		if topics.serves(tp, c.ID) && !checkpointed && !hasGap && c.List[0].Base == 0 {
+		isNew := !checkpointed && !hasGap && c.List[0].Base == 0
+		isLost := checkpointed && topics != nil
+		if topics.serves(tp, c.ID) && (isNew || isLost) {
 			found[tp] = true
 		}
 	}

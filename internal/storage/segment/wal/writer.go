@@ -154,6 +154,9 @@ func (w *Writer) grow() error {
 
 // create durably gives f an empty file.
 func (w *Writer) create(f *file) error {
+	if err := w.restoreDir(); err != nil {
+		return err
+	}
 	opened, err := w.o.FS.OpenWrite(f.name)
 	if err != nil {
 		return err
@@ -265,15 +268,21 @@ func (w *Writer) recycle(f *file) error {
 	}
 	f.Close()
 	f.gone = false
-	if err := errors.Join(w.o.FS.MkdirAll(w.o.Dir), w.o.FS.SyncDir(path.Dir(w.o.Dir))); err != nil {
-		return err
-	}
 	return w.create(f)
+}
+
+// restoreDir creates the directory if another program has removed it. A replay would take that for damage.
+func (w *Writer) restoreDir() error {
+	if vfs.Exists(w.o.FS, w.o.Dir) {
+		return nil
+	}
+	return errors.Join(w.o.FS.MkdirAll(w.o.Dir), w.o.FS.SyncDir(path.Dir(w.o.Dir)))
 }
 
 // CheckFiles returns an error for each file that another program has removed, replaced or emptied. Such a
 // file takes no more groups, and the next release creates it again. It must not overlap a Release.
-func (w *Writer) CheckFiles() (errs error) {
+func (w *Writer) CheckFiles() error {
+	errs := w.restoreDir()
 	w.mu.Lock()
 	files := slices.Concat(w.used, w.free)
 	w.mu.Unlock()
