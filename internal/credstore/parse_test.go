@@ -134,7 +134,10 @@ var files = []struct {
 	{name: "mutation rate text", text: user(`,"quotas":{"controllerMutationRate":"5"}`), want: `line 1: users[0] "a": quotas.controllerMutationRate must be a number, not a string`},
 	{name: "quota text", text: user(`,"quotas":{"requestPercentage":"5"}`), want: `line 1: users[0] "a": quotas.requestPercentage must be an integer, not a string`},
 	{name: "quota of Kafka", text: user(`,"quotas":{"producer_byte_rate":1,"consumerByteRate":2}`)},
-	{name: "quota misspelled", text: user(`,"quotas":{"request":1}`), want: `line 1: users[0] "a": unknown field "quotas.request" (did you mean quotas.requestPercentage?)`},
+	{
+		name: "quota misspelled", text: user(`,"quotas":{"request":1}`),
+		want: `line 1: users[0] "a": unknown field "quotas.request" (did you mean quotas.requestPercentage?)`,
+	},
 	{
 		name: "quota under two names", text: user(`,"quotas":{"producer_byte_rate":1,"producerByteRate":1}`), skipSchema: true,
 		want: `line 1: users[0] "a": quotas has both producer_byte_rate and producerByteRate, which name the same quota (keep one)`,
@@ -145,7 +148,10 @@ var files = []struct {
 	{name: "ACL", text: withACL(`"resource":{"type":"topic","name":"t"},"operations":["Read"],"type":"deny","host":"10.0.0.0/8"`)},
 	{name: "cluster ACL", text: withACL(`"resource":{"type":"cluster"},"operation":"Alter"`)},
 	{name: "no ACL in version 1", text: user(`,"acls":[]`)},
-	{name: "ACL in version 1", text: user(`,"acls":[{` + onCluster + `"operation":"All"}]`), want: `line 1: users[0] "a": acls needs "version": 2 at the top of the file`},
+	{
+		name: "ACL in version 1", text: user(`,"acls":[{` + onCluster + `"operation":"All"}]`),
+		want: `line 1: users[0] "a": acls needs "version": 2 at the top of the file`,
+	},
 	{name: "acls before the version", text: `{"users":[{"username":"a","authType":"tls","acls":1}],"version":2}`, want: `line 1: users[0] "a": acls must be an array, not a number`},
 	{name: "ACL without resource", text: withACL(`"operation":"Read"`), want: inACL + `.resource is missing`},
 	{name: "ACL without resource type", text: withACL(`"resource":{"name":"t"},"operation":"Read"`), want: inACL + `.resource.type is missing`},
