@@ -64,7 +64,8 @@ func (p *pipeline) offer(c *conn, d delivery) bool {
 	p.observe(c)
 	guaranteed := c.server.options.MinPipelined
 	if p.length == 0 {
-		isLone := p.overlapping == 0 && guaranteed == 0
+		awaited := d.response.Payload != nil // with acks=0, the client sends on
+		isLone := awaited && p.overlapping == 0 && guaranteed == 0
 		if isLone || d.response.Wait == nil {
 			return false
 		}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/server/mempool"
 )
 
@@ -180,6 +182,56 @@ func TestReadyResponsesShareAWrite(t *testing.T) {
 	})
 }
 
+// A write keeps the memory of its responses until it ends, so a slow reader must get them in parts.
+func TestReadyResponsesLeaveThePipelineInParts(t *testing.T) {
+	const responses = 3 * gatherBytes / (sizeBytes + 1)
+	bubble(t, testOptions(), newSlowDisk(time.Second), func(t *testing.T, r *testServer) {
+		c := r.pipe()
+		c.sendNumbered(responses, 10)
+		for range responses / 2 {
+			c.receive()
+		}
+		synctest.Wait()
+		if got := r.connections()[0].pipeline.length; got > responses*2/3 {
+			t.Errorf("got %d of %d responses in the pipeline after half were read", got, responses)
+		}
+	})
+}
+
+func TestReadyResponseStillRunsItsWait(t *testing.T) {
+	h := &handler{serve: func(_ context.Context, r *Request) (Response, error) {
+		fails, due := string(r.Frame[2:]) == "fails", time.Now().Add(time.Second)
+		return Response{Payload: constant(framed(nil)), Ready: func() bool { return true }, Wait: func(context.Context) error {
+			time.Sleep(time.Until(due))
+			if fails {
+				return errors.New("the log is broken")
+			}
+			return nil
+		}}, nil
+	}}
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
+		c := r.pipe()
+		c.send(produceFrame("first"))
+		c.send(produceFrame("fails"))
+		c.receive()
+		c.expectClosed()
+	})
+}
+
+func TestPipelineGetsHalfOfTheMemory(t *testing.T) {
+	const budget = 1 << 20
+	m, response := newPipelineMemory(budget*pipelinedFraction), Response{WaitBytes: 1024 - responseOverhead}
+	var share pipelineShare
+	m.open(&share, turns.Tenant{})
+	got := 0
+	for m.take(&share, response.memory()) {
+		got++
+	}
+	if want := budget / 2 / 1024; got != want {
+		t.Errorf("got %d responses of 1 KiB, want %d", got, want)
+	}
+}
+
 func TestStalledDiskLeavesPipelineMemoryForLightClients(t *testing.T) {
 	const budget, each = 2 << 20, responseOverhead + 2*(sizeBytes+1)
 	d := newSlowDisk(5 * time.Second)
@@ -275,6 +327,66 @@ func TestOnlyOverlappingRequestsArePipelined(t *testing.T) {
 		if i <= loneRequests {
 			c.send(produceFrame("lone"))
 		}
+	}
+}
+
+func TestOverlappingRequestsStayPipelined(t *testing.T) {
+	served, commit := make(chan struct{}), make(chan struct{})
+	r := start(t, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		served <- struct{}{}
+		return Response{Payload: constant(framed(nil)), Wait: func(context.Context) error {
+			<-commit
+			return nil
+		}}, nil
+	}})
+	defer close(commit)
+	c := r.dial()
+	send := func(requests int) {
+		t.Helper()
+		c.send(bytes.Repeat(produceFrame("overlaps"), requests))
+		for range requests {
+			awaitServed(t, served)
+		}
+	}
+	send(2) // in one packet
+	for range loneRequests {
+		send(1)
+	}
+	for range 2 + loneRequests {
+		commit <- struct{}{}
+		c.receive()
+	}
+	for r.connections()[0].pipeline.pending() {
+		runtime.Gosched()
+	}
+	send(1)
+	send(1)
+}
+
+func awaitServed(t *testing.T, served <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-served:
+	case <-time.After(30 * time.Second):
+		t.Fatal("a request waits for the commit of an earlier one")
+	}
+}
+
+// kafka-go sends a partition's batches on any of its connections, so one that stays unread is overtaken.
+func TestRequestWithoutResponseDelaysNoLaterOne(t *testing.T) {
+	served, commit := make(chan struct{}, 2), make(chan struct{})
+	r := start(t, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		served <- struct{}{}
+		return Response{Wait: func(context.Context) error {
+			<-commit
+			return nil
+		}}, nil
+	}})
+	defer close(commit)
+	c := r.dial()
+	for range 2 {
+		c.send(produceFrame("acks=0"))
+		awaitServed(t, served)
 	}
 }
 
