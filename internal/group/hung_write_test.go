@@ -1,6 +1,8 @@
 package group
 
 import (
+	"runtime"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +26,12 @@ func (l *hangingLog) Append(b record.Batch, now time.Time) (storage.Appended, er
 	return l.Log.Append(b, now)
 }
 
+func isSet(t *timers) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.heap) > 0
+}
+
 // The test fires the timers itself, because virtual time stands still while they wait for a mutex.
 func TestHungWriteEvictsNoMemberAndBlocksNoMonitoring(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -36,15 +44,23 @@ func TestHungWriteEvictsNoMemberAndBlocksNoMonitoring(t *testing.T) {
 		members := func() int {
 			return c.Statuses(func(kafka.TopicID, int32) (storage.Offsets, bool) { return storage.Offsets{}, true })[0].Members
 		}
+		var firing sync.WaitGroup
 		log.hang = func() {
 			time.Sleep(time.Minute)
 			if got := members(); got != 1 {
 				t.Errorf("during the write: got %d members, want 1", got)
 			}
+			// The timer that is now due takes the group's lock as soon as the write ends.
+			s := c.shard.Load()
+			firing.Go(func() { s.fireTimers(time.Now()) })
+			for isSet(s.timers) {
+				runtime.Gosched()
+			}
 		}
 		commit := &CommitRequest{MemberID: joined.MemberID, Generation: 1, Topics: offset(1, 0, 1)}
 		wantCode(t, "Commit", c.Commit(t.Context(), time.Now(), "g", commit), kafka.NoError)
 		log.hang = func() {}
+		firing.Wait()
 		for _, step := range []struct {
 			after time.Duration
 			want  int

@@ -257,6 +257,15 @@ func TestHeldRejectionDelaysNoAppendAndKeepsNoFrame(t *testing.T) {
 	})
 }
 
+func TestHeldRejectionWaitsForTheOtherBatches(t *testing.T) {
+	const commitTime = 2 * moveTime
+	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {
+		c.Store = storagetest.NewFaultyStore(c.Store, storagetest.Fault{Delay: commitTime})
+		c.move(0, 0, moveTime)
+		wantDuration(t, commitTime, func() { r.connect(plainListener).produceAll(produceToMoving(0, 1)) })
+	})
+}
+
 // The producer has no idempotence.
 func TestNoBatchPassesAHeldRejection(t *testing.T) {
 	withMoves(t, func(t *testing.T, r *fixture, c *movingCluster) {

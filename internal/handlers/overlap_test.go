@@ -27,6 +27,18 @@ func TestForEachOverlapsWaitsAndCountsThemOnce(t *testing.T) {
 	})
 }
 
+func TestReadsOverlapOnlyInACluster(t *testing.T) {
+	for c, want := range map[*call]time.Duration{newClusteredCall(): time.Second, {session: &session{h: new(Handlers)}}: 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			c.forEachRead(3, func(int) { c.yield(func() { time.Sleep(time.Second) }) })
+			if got := time.Since(start); got != want {
+				t.Errorf("got %v for three reads of a second, want %v", got, want)
+			}
+		})
+	}
+}
+
 func TestForEachPanicsOnTheRequestGoroutine(t *testing.T) {
 	defer func() {
 		if got := recover(); got != "bug" {

@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
@@ -91,6 +92,45 @@ func TestCommitIsAcknowledgedOnlyWhenItIsDurable(t *testing.T) {
 	}
 }
 
+// brokenLog fails each wait once it is set, also for what it has committed.
+type brokenLog struct {
+	storage.Log
+	broken atomic.Bool
+}
+
+func (l *brokenLog) Wait(ctx context.Context, offset int64) error {
+	if l.broken.Load() {
+		return storagetest.ErrCommit
+	}
+	return l.Log.Wait(ctx, offset)
+}
+
+func TestCommitWithoutASyncReportsABrokenLog(t *testing.T) {
+	var log brokenLog
+	r := newFixture(t, func(s *setup) {
+		s.wrapGroups = func(stored storage.Log) storage.Log {
+			log.Log = stored
+			return &log
+		}
+	})
+	r.topic("t", 1)
+	log.broken.Store(true)
+	var resp message.OffsetCommitResponse
+	r.connect(plainListener).get(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 1), &resp)
+	if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
+		t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
+	}
+}
+
+// members counts those of all groups, once their timers have run.
+func (r *fixture) members() (n int) {
+	synctest.Wait()
+	for _, s := range r.groups.Statuses(r.Partitions.Offsets) {
+		n += s.Members
+	}
+	return n
+}
+
 func TestStalledDiskEvictsNoMember(t *testing.T) {
 	const stall = 5 * time.Minute
 	joinClassic := func(p *peer) {
@@ -111,6 +151,7 @@ func TestStalledDiskEvictsNoMember(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ join, stalled func(*peer) }{
 		"classic, commit":   {joinClassic, commit},
+		"classic, join":     {nil, joinClassic},
 		"classic, produce":  {joinClassic, produce},
 		"consumer, commit":  {joinConsumer, commit},
 		"consumer, listing": {joinConsumer, list},
@@ -122,13 +163,6 @@ func TestStalledDiskEvictsNoMember(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSlowGroupLog(t, func(r *fixture, log *storagetest.FaultyLog) {
-				members := func() (n int) {
-					synctest.Wait()
-					for _, s := range r.groups.Statuses(r.Partitions.Offsets) {
-						n += s.Members
-					}
-					return n
-				}
 				p := r.connect(plainListener)
 				if tt.join != nil {
 					tt.join(p)
@@ -138,16 +172,67 @@ func TestStalledDiskEvictsNoMember(t *testing.T) {
 				synctest.Wait()
 				start := time.Now()
 				tt.stalled(p)
-				if got := members(); got != 1 || time.Since(start) < stall {
+				if got := r.members(); got != 1 || time.Since(start) < stall {
 					r.t.Errorf("got %d members after %v, want 1 after the stall", got, time.Since(start))
 				}
 				time.Sleep(time.Minute)
-				if got := members(); got != 0 {
+				if got := r.members(); got != 0 {
 					r.t.Errorf("a minute later: got %d members, want the silent one evicted", got)
 				}
 			}, func(s *setup) { s.commitDelay = stall })
 		})
 	}
+}
+
+func TestShareMemberOutlivesTheStallOfItsAcknowledgement(t *testing.T) {
+	withSlowGroupLog(t, func(r *fixture, log *storagetest.FaultyLog) {
+		p := r.connect(plainListener)
+		p.send(kafka.KeyShareGroupHeartbeat, 1, &message.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "m", SubscribedTopicNames: []string{"t"}})
+		fetch := func(epoch int32, acks ...message.AcknowledgementBatch) {
+			topic := message.ShareTopic{TopicID: r.Metadata.Image().Topics()[0].ID}
+			topic.Partitions = []message.SharePartition{{AcknowledgementBatches: acks}}
+			p.send(kafka.KeyShareFetch, 1, &message.ShareFetchRequest{GroupID: ptr("g"), MemberID: ptr("m"), ShareSessionEpoch: epoch,
+				MaxRecords: 1, MaxBytes: 1000, Topics: []message.ShareTopic{topic}})
+		}
+		fetch(0)
+		p.produce(12, "t", kafka.TopicID{}, batch("a"))
+		fetch(1)
+		log.Set(storagetest.Fault{Delay: 5 * time.Minute})
+		start := time.Now()
+		fetch(2, message.AcknowledgementBatch{AcknowledgeTypes: []int8{int8(share.Accept)}})
+		if got := r.members(); got != 1 || time.Since(start) < 5*time.Minute {
+			t.Errorf("got %d members after %v, want 1 after the stall", got, time.Since(start))
+		}
+	})
+}
+
+func TestLongFetchKeepsNoMember(t *testing.T) {
+	withSlowGroupLog(t, func(r *fixture, _ *storagetest.FaultyLog) {
+		p := r.connect(plainListener)
+		p.consumerHeartbeat(0, []string{"t"}, nil)
+		p.send(kafka.KeyFetch, 12, &message.FetchRequest{ReplicaID: -1, MaxWaitMs: 120_000, MinBytes: 1, MaxBytes: 1000, SessionEpoch: -1,
+			Topics: []message.FetchTopic{{Topic: "t", Partitions: []message.FetchPartition{{CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}}}}})
+		if got := r.members(); got != 0 {
+			t.Errorf("got %d members after a fetch of two minutes, want none", got)
+		}
+	})
+}
+
+func TestWaitingResponseHoldsOnlyWhatItCounts(t *testing.T) {
+	withSlowGroupLog(t, func(r *fixture, _ *storagetest.FaultyLog) {
+		r.topic("m", 50)
+		p, all := r.connect(plainListener), make([]int32, 50)
+		for i := range all {
+			all[i] = int32(i)
+		}
+		if got := p.send(kafka.KeyProduce, 12, produceToMoving(all...)).WaitBytes; got < 50*8 {
+			t.Errorf("got %d bytes for the commits of 50 partitions, want at least an offset for each", got)
+		}
+		_, small := p.pipeline(produceToMoving(0)) // is encoded into the buffer of the large one
+		if got := cap(small.Payload.(*codec.Frame).Head()); got > 512 {
+			t.Errorf("got a buffer of %d bytes for a response of %d", got, small.Payload.Size())
+		}
+	}, func(s *setup) { s.commitDelay = flushTime })
 }
 
 // slowDirectories makes each sync of a directory take flushTime, once it is set.

@@ -38,6 +38,17 @@ func TestCommitsWaitWithoutAllocating(t *testing.T) {
 	}
 }
 
+// closedLog has committed offset 1, and fails each wait.
+type closedLog struct{ slowLog }
+
+func (closedLog) Wait(context.Context, int64) error { return errors.New("the log has moved") }
+
+func TestCommittedAppendSucceedsAfterItsLogHasClosed(t *testing.T) {
+	if err := (Commits{{closedLog{}, 2}}).Wait(t.Context()); err != nil {
+		t.Errorf("got %v, want no error", err)
+	}
+}
+
 func TestCommitsWait(t *testing.T) {
 	failure := errors.New("commit failed")
 	deleted := kafka.Errorf(kafka.UnknownTopicOrPartition, "the topic was deleted")

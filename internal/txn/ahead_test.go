@@ -95,6 +95,15 @@ func TestSerialCommitsOfATransaction(t *testing.T) {
 	}
 }
 
+func TestSuccessorSeesThatACoveredTransactionHasBegun(t *testing.T) {
+	withRegularProducer(t, func(t *testing.T, f *fixture, _ kafka.Producer) {
+		f.must(f.write())
+		f.failOver(false)
+		f.awaitTimeout() // a presumed one has aheadWindow more
+		f.wantOutcomes("cca", "cca")
+	})
+}
+
 func TestWritesOutliveTheirLostRegistration(t *testing.T) {
 	for name, tt := range map[string]struct {
 		finish func(*fixture)

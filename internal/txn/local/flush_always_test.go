@@ -2,16 +2,22 @@ package local
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/storagetest"
+	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
 	"kaasd/internal/txn"
 )
@@ -90,10 +96,75 @@ func TestCommitOutlivesMarkersThatItDidNotWaitFor(t *testing.T) {
 		if p := n.producerIn(0); p.TxnStart >= 0 {
 			t.Errorf("got the open transaction %+v, want it committed", p)
 		}
-		s := must(must(n.Partitions.GetByID(topicID, 0)).Read(t.Context(), -1, storage.Read{MaxBytes: 1 << 20, Committed: true}))
+		s := must(must(n.Partitions.GetByID(topicID, 0)).Read(t.Context(), -1, storage.Read{Offset: 6, MaxBytes: 1 << 20, Committed: true}))
 		defer s.Records.Release()
 		if s.Offsets.LastStable != 8 || len(s.Aborted) > 0 {
 			t.Errorf("got %+v and the aborts %v, want four committed transactions", s.Offsets, s.Aborted)
 		}
 	})
+}
+
+func TestGroupStepsWaitForTheirRecords(t *testing.T) {
+	decision := func(n *node, noWait bool) txn.Decision {
+		targets := []txn.Target{{Participant: participants[2], Before: txn.AnyOffset}}
+		return txn.Decision{Producer: n.producer, Commit: true, Targets: targets, NoWait: noWait}
+	}
+	prepare := func(n *node) { must(n.Prepare(n.t.Context(), n.producer.ID, participants[2:])) }
+	for name, step := range map[string]func(*node){
+		"Prepare after offsets": func(n *node) {
+			offsets := &group.CommitRequest{Generation: -1, Topics: []group.Topic{{ID: topicID, Partitions: []group.Partition{{}}}}}
+			go n.groups.CommitPending(n.t.Context(), time.Now(), "g", n.producer, offsets, func() error { return nil })
+			synctest.Wait()
+			prepare(n)
+		},
+		"Prepare after a marker": func(n *node) {
+			n.want(n.WriteMarkers(n.t.Context(), decision(n, true), 0), kafka.NoError)
+			prepare(n)
+		},
+		"marker": func(n *node) { n.want(n.WriteMarkers(n.t.Context(), decision(n, false), 0), kafka.NoError) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Second)
+			n, start := newNode(t), time.Now()
+			step(n)
+			if got := time.Since(start); got != commitDelay {
+				t.Errorf("%s: got a wait of %v, want one commit", name, got)
+			}
+		})
+	}
+}
+
+// The coordinator drops a decision once Prepare has returned, and repeats markers after an error.
+func TestMarkersThatAwaitTheirSync(t *testing.T) {
+	fs, o := vfs.NewCrash("/data"), segment.DefaultOptions()
+	o.FS, o.Dir = fs, "/data"
+	store := must(segment.Open(o, zap.NewNop(), prometheus.NewRegistry()))
+	t.Cleanup(func() { _ = store.Run(t.Context()) })
+	log := must(store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(storage.FlushAlways)))
+	for producer := range int64(2) {
+		b := record.NewBuilder(record.None).Producer(producer, 0, 0).Transactional().Add(1, nil, nil).Batch()
+		must(log.AppendWith(b, time.Now(), storage.AppendOptions{Guard: must(log.TxnGuard(b))}))
+	}
+	if err := log.Wait(t.Context(), 2); err != nil {
+		t.Fatal(err)
+	}
+	resumed := make(chan struct{})
+	defer close(resumed)
+	fs.Fail(func(call string) error {
+		if strings.HasPrefix(call, "sync") {
+			<-resumed
+		}
+		return nil
+	})
+
+	decided := storage.Marker{Commit: true, Before: 2, Decided: true}
+	for _, m := range []storage.Marker{decided, {ProducerID: 1, Before: 2}, decided} {
+		must(log.AppendMarker(m, time.Now()))
+	}
+	if got := must(log.PrepareTxn(0)); got != 3 {
+		t.Errorf("got the prepared offset %d, want 3, which covers the marker", got)
+	}
+	if got := log.Offsets().LastStable; got != 1 {
+		t.Errorf("got the last stable offset %d, want 1, where the other transaction begins", got)
+	}
 }
