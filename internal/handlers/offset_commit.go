@@ -12,6 +12,12 @@ import (
 	"kaasd/internal/partition"
 )
 
+// maxCommitWait is when a single node fails a commit that may still be stored, as Kafka does after
+// offsets.commit.timeout.ms. The member's heartbeats are behind it, and librdkafka leaves its group after 45 s
+// without a response to one. Java disconnects after 30 s. With less, shorter stalls would make librdkafka
+// retry its asynchronous commits, which can move an offset back.
+const maxCommitWait = 25 * time.Second
+
 // OffsetCommit (key 8, KIP-320, KIP-345): v2-10, flexible from v8, topic IDs from v10.
 // The valid offsets of a request are committed atomically before the response is sent.
 // Meanwhile the connection's next commits are applied, in order, and share the sync. Clients
@@ -42,9 +48,14 @@ func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*mes
 		failCommit(resp, c.code(commit.Wait(c.ctx)))
 		return resp, nil
 	}
-	route := c.route
+	route, deadline := c.route, c.now.Add(maxCommitWait)
 	c.reply.Alone, c.reply.Ready = false, commit.Done
 	c.revise = func(ctx context.Context) bool {
+		if !h.clustered() {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithDeadline(ctx, deadline)
+			defer cancel()
+		}
 		err := commit.Wait(ctx)
 		if err != nil {
 			h.countError(route, kafka.CodeOf(err))

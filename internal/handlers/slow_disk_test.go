@@ -92,6 +92,21 @@ func TestCommitIsAcknowledgedOnlyWhenItIsDurable(t *testing.T) {
 	}
 }
 
+func TestStalledCommitFailsBeforeItsClientGivesUp(t *testing.T) {
+	withSlowGroupLog(t, func(r *fixture, log *storagetest.FaultyLog) {
+		log.Set(storagetest.Fault{Delay: time.Minute})
+		p := r.connect(plainListener)
+		var resp message.OffsetCommitResponse
+		wantDuration(r.t.(*testing.T), maxCommitWait, func() { p.get(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 1), &resp) })
+		if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
+			t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
+		}
+		if got := p.committedOffset("g"); got != 1 {
+			t.Errorf("after the stall: got offset %d, want 1 from a coordinator that still runs", got)
+		}
+	})
+}
+
 // brokenLog fails each wait once it is set, also for what it has committed.
 type brokenLog struct {
 	storage.Log
@@ -142,7 +157,11 @@ func TestStalledDiskEvictsNoMember(t *testing.T) {
 	joinShare := func(p *peer) {
 		p.send(kafka.KeyShareGroupHeartbeat, 1, &message.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "m", SubscribedTopicNames: []string{"t"}})
 	}
-	commit := func(p *peer) { p.send(kafka.KeyOffsetCommit, 9, commitOf("other", "", -1, 1)) }
+	commit := func(p *peer) { // with the client's retries
+		for start := time.Now(); time.Since(start) < stall; {
+			p.send(kafka.KeyOffsetCommit, 9, commitOf("other", "", -1, 1))
+		}
+	}
 	produce := func(p *peer) { p.produce(12, "t", kafka.TopicID{}, batch("a")) }
 	list := func(p *peer) { p.send(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}) }
 	shareFetch := func(p *peer) {
