@@ -20,5 +20,8 @@
 // On a slow disk, the light producers of a team keep up beside its backfill, and the first records of
 // 2,000 partitions take so few flushes that no client repeats them.
 //
+// With flushes of 1, 10 and 30 ms, real producers, consumers, share groups and Kafka Streams keep up, and
+// store and read each record once. A stall evicts no group member, and exhausts no container's memory.
+//
 // The tests need SOAK=1, Linux and root.
 package powercut

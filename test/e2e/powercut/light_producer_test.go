@@ -5,7 +5,6 @@ package powercut
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -79,16 +78,8 @@ func startTeam(t *testing.T, password string, seconds int) *team {
 	return m
 }
 
-func (m *team) start(cmd *exec.Cmd) *harness.Process {
-	p, err := harness.Start(cmd)
-	harness.Must(m.t, err)
-	m.t.Cleanup(p.Kill)
-	return p
-}
-
 func (m *team) startLibrdkafka(role, argument string) *harness.Process {
-	python := harness.Cache("venv", "bin", "python")
-	return m.start(harness.Command(python, "testdata/produce.py", m.address, m.password, fmt.Sprint(m.seconds), role, argument))
+	return startProgram(m.t, python("testdata/produce.py", m.address, m.password, fmt.Sprint(m.seconds), role, argument))
 }
 
 // startLibrdkafkaBackfill offers twice the disk. finish returns the acknowledged records and their size.
@@ -159,7 +150,7 @@ func (m *team) run(startBackfill func() (finish func() (records, size int64))) {
 	t := m.t
 	finishBackfill := startBackfill()
 	lights := map[string]*harness.Process{
-		"kafkajs": m.start(harness.Command("node", "testdata/produce.mjs", harness.Cache("node"), m.address, m.password, fmt.Sprint(m.seconds))),
+		"kafkajs": startProgram(m.t, harness.Command("node", "testdata/produce.mjs", harness.Cache("node"), m.address, m.password, fmt.Sprint(m.seconds))),
 	}
 	for _, acks := range []string{"all", "1", "0"} {
 		lights["acks="+acks] = m.startLibrdkafka("light", acks)

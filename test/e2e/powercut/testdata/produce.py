@@ -2,9 +2,11 @@
 
 Usage: produce.py ADDRESS PASSWORD SECONDS backfill PARTITION
        produce.py ADDRESS PASSWORD SECONDS light ACKS
+       produce.py ADDRESS PASSWORD SECONDS steady ACKS
 
 With an empty password it does not log in. A backfill offers 10 MB/s, and prints how many records were
 acknowledged. A light producer sends 200 records per second, and prints the delay of each acknowledgement.
+A steady one does the same with 400 records of 5 kB, each of which is a request.
 """
 
 import sys
@@ -47,15 +49,17 @@ def report(key: str, sent: float, error: KafkaError | None, _: Message) -> None:
     print("record", key, int(sent * 1000), int((time.time() - sent) * 1e6))
 
 
-def light(acks: str) -> None:
+def send(acks: str, per_second: int, size: int) -> None:
     producer = Producer(config | {"acks": acks})
-    for i in paced(producer, "events", 200):
+    for i in paced(producer, "events", per_second):
         key = f"acks={acks}/{i}"
-        producer.produce("events", bytes(200), key, on_delivery=partial(report, key, time.time()))
+        producer.produce("events", key.encode().ljust(size), key, on_delivery=partial(report, key, time.time()))
     producer.flush()
 
 
 if role == "backfill":
     backfill(int(argument))
+elif role == "light":
+    send(argument, 200, 200)
 else:
-    light(argument)
+    send(argument, 400, 5000)
