@@ -26,6 +26,10 @@ type Status struct {
 	Counts       Counts        `json:"counts"`
 
 	TenantsFile *tenantfile.Status `json:"tenants_file,omitempty"` // only with tenants.file
+
+	// AnonymousAdmin means that a client without a login may change quotas, tenants and ACLs.
+	AnonymousAdmin bool   `json:"anonymous_admin"`
+	HTTPUser       string `json:"http_user,omitempty"` // of this request
 }
 
 // StaleQuotaFiles describes each source of quotas whose latest version was rejected.
@@ -121,6 +125,8 @@ type Counts struct {
 	OfflineLogs int `json:"offline_logs"`
 }
 
-func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, s.deps.Status())
+func (s *Server) status(w http.ResponseWriter, r *http.Request) {
+	status := s.deps.Status()
+	status.HTTPUser, _, _ = r.BasicAuth()
+	writeJSON(w, status)
 }

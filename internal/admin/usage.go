@@ -38,17 +38,21 @@ type Policy struct {
 }
 
 func parseUsageFilter(query string) (report.UsageFilter, error) {
-	f, q, err := parseFilterWith(query, "user", "client_id", "application", "pool", "throttled", "rejected", "group", "limit", "sort", "search", "brokers")
+	f, q, err := parseFilterWith(query,
+		"user", "client_id", "application", "pool", "throttled", "rejected", "waiting", "group", "limit", "sort", "search", "brokers")
 	group := report.Grouping(q.Get("group"))
 	if err == nil && q.Has("group") && !slices.Contains(report.Groupings, group) {
 		err = fmt.Errorf("group=%q must be client_id, application, user or tenant", group)
 	}
-	if err == nil && q.Has("rejected") && q.Get("rejected") != "true" {
-		err = fmt.Errorf("rejected=%q must be true", q.Get("rejected"))
+	for _, flag := range []string{"rejected", "waiting"} {
+		if err == nil && q.Has(flag) && q.Get(flag) != "true" {
+			err = fmt.Errorf("%s=%q must be true", flag, q.Get(flag))
+		}
 	}
 	return report.UsageFilter{
 		User: f.User, ClientID: f.ClientID, Application: param(q, "application"), Pool: param(q, "pool"), Throttled: f.Throttled,
-		Rejected: q.Has("rejected"), Search: f.Search, Group: group, Sort: f.Sort, Limit: cmp.Or(f.Limit, defaultUsageLimit),
+		Rejected: q.Has("rejected"), Waiting: q.Has("waiting"), Search: f.Search, Group: group, Sort: f.Sort,
+		Limit: cmp.Or(f.Limit, defaultUsageLimit),
 	}, err
 }
 

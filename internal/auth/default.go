@@ -55,3 +55,9 @@ func (x *Index) hasAllowFor(r kafka.Resource) (found bool) {
 	})
 	return found
 }
+
+// IsAnonymousAdmin reports whether a client without a login, on the broker's host, may change quotas and ACLs.
+func IsAnonymousAdmin(a Authorizer) bool {
+	caller := Caller{Principal: kafka.Anonymous, Addr: ClientAddr("127.0.0.1")}
+	return a.Authorize(caller, kafka.OpAlterConfigs, kafka.Cluster) && a.Authorize(caller, kafka.OpAlter, kafka.Cluster)
+}

@@ -59,10 +59,12 @@ func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
 	return c.deny(op, r)
 }
 
-// deny logs a denial and returns its error.
+// deny logs and reports a denial, and returns its error.
 func (c *call) deny(op kafka.Operation, r kafka.Resource) error {
 	c.logDenial(op, r)
-	return c.errNoPermission(op, r)
+	err := c.errNoPermission(op, r)
+	c.noteDenial(op, r, err)
+	return err
 }
 
 func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {

@@ -14,6 +14,7 @@ import (
 // case, and unknown values match nothing.
 func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message.ListGroupsResponse, error) {
 	resp := &message.ListGroupsResponse{Groups: []message.ListGroupsResponseGroup{}}
+	c.quotas().NoteListing(c.now)
 	const bytesPerGroup = 128
 	if err := c.reserve(h.Groups.Count(c.names.Prefix())*bytesPerGroup, smallResponse); err != nil {
 		return nil, err

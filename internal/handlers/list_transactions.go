@@ -20,6 +20,7 @@ const (
 //
 // Differs from Kafka: a pattern is limited to maxTxnPatternBytes.
 func (h *Handlers) listTransactions(c *call, req *message.ListTransactionsRequest) (*message.ListTransactionsResponse, error) {
+	c.quotas().NoteListing(c.now)
 	states, err := distinctNames(req.StateFilters)
 	if err != nil {
 		return nil, err

@@ -27,14 +27,10 @@ var writeRejections = []kafka.Code{
 func (c *call) noteRejection(err error, code kafka.Code) {
 	atLimit, _ := errors.AsType[*tenant.Rejection](err)
 	isWrite := c.header.Key == kafka.KeyProduce && slices.Contains(writeRejections, code)
-	if atLimit == nil && !isWrite {
+	if atLimit == nil && (!isWrite || c.denied) { // noteDenial has reported more
 		return
 	}
-	message := kafka.MessageOf(err)
-	if len(message) > maxRejectionMessage {
-		message = strings.ToValidUTF8(message[:maxRejectionMessage], "") + "~"
-	}
-	r := usage.Rejection{At: time.Now(), API: c.route.Name, Error: code.String(), Message: message}
+	r := c.newRejection(err)
 	if atLimit != nil {
 		r.Resource = atLimit.Resource.String()
 		r.Pool = atLimit.Tenant.Pool
@@ -45,4 +41,14 @@ func (c *call) noteRejection(err error, code kafka.Code) {
 		}
 	}
 	c.quotas().NoteRejection(r)
+}
+
+func (c *call) newRejection(err error) usage.Rejection {
+	return usage.Rejection{
+		At: time.Now(), API: c.route.Name, Error: kafka.CodeOf(err).String(), Message: rejectionMessage(kafka.MessageOf(err)),
+	}
+}
+
+func rejectionMessage(text string) string {
+	return strings.ToValidUTF8(truncate(text, maxRejectionMessage), "")
 }

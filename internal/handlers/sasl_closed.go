@@ -12,8 +12,7 @@ import (
 )
 
 // This file logs and counts the connections that are closed before their credentials are checked.
-// They are no failed logins, and lock nobody out: a health check, or a client that tries several
-// mechanisms, looks the same.
+// They lock nobody out: a health check, or a client that tries several mechanisms, looks the same.
 
 // closeCause is the cause label of such a connection.
 type closeCause string
@@ -34,6 +33,9 @@ func (s *session) reportClose(cause closeCause, clientID string, err error) {
 	}
 	listener := s.conn.Listener.Name
 	s.h.metrics.closedBeforeLogin.WithLabelValues(listener, string(cause)).Inc()
+	if cause == closedNoLogin || cause == closedMechanism { // the others need not be Kafka clients
+		s.noteFailedLogin("", clientID, err)
+	}
 	clientID = kafka.TruncateName(clientID)
 	subject := s.host + " " + string(cause) + " " + clientID
 	if suppressed, ok := s.h.beforeLoginLog.Allow(kafka.Network(s.addr).String(), subject, time.Now()); ok {

@@ -29,7 +29,7 @@ var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed,
 // loginFailed records and logs a failure, and returns the error for the client.
 func (s *session) loginFailed(err error) error {
 	user, now := s.sasl.exchange.User(), time.Now()
-	s.logLoginFailure(err, user, now)
+	s.reportLoginFailure(err, user, now)
 	switch {
 	case !s.sasl.attempted:
 		// A malformed login, such as one without a password, is no guess. The limit per user does not
@@ -45,16 +45,17 @@ func (s *session) loginFailed(err error) error {
 	return err
 }
 
-// logLoginFailure logs at Warn if the rate limit allows, and otherwise at Debug. Each existing
+// reportLoginFailure logs at Warn if the rate limit allows, and otherwise at Debug. Each existing
 // user has its own limit, so that one user's retries do not hide the others behind a proxy. Unknown
 // user names are omitted, because they may be passwords typed into the wrong field.
-func (s *session) logLoginFailure(err error, user string, now time.Time) {
+func (s *session) reportLoginFailure(err error, user string, now time.Time) {
 	subject := ""
 	who := zap.Bool("unknown_user", true)
 	if user != "" && (s.h.userExists(user) || s.staticUsers().Has(user)) {
 		subject = user
 		who = zap.String("user", user)
 	}
+	s.noteFailedLogin(subject, s.activity.ClientID, err)
 	fields := append(s.logFields(), zap.String("mechanism", s.sasl.mechanism), zap.Error(err), who)
 	suppressed, ok := s.h.loginLog.Allow(kafka.Network(s.addr).String(), subject, now)
 	if !ok {

@@ -37,6 +37,7 @@ func (l *login) delegationTokenID() string {
 // bearerRejected counts a failed login with a bearer token and logs the cause.
 func (s *session) bearerRejected(cause error) {
 	s.countLogin(loginFailure)
+	s.noteFailedLogin("", s.activity.ClientID, cause)
 	if suppressed, ok := s.h.rejectionLog.Allow(auth.OAuthBearer, s.host+" "+cause.Error(), time.Now()); ok {
 		s.h.log.Warn("authentication failed", append(s.logFields(), zap.String("mechanism", auth.OAuthBearer), zap.Error(cause), limit.Suppressed(suppressed))...)
 	}

@@ -89,6 +89,7 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 	s.activity.Since = time.Now()
 	s.conn.TLS = nil // frees several KiB per connection
 	if s.identity, err = h.identify(c); err != nil {
+		s.noteFailedLogin("", "", err)
 		return nil, err
 	}
 	if s.identity != nil {

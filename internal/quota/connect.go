@@ -19,6 +19,7 @@ type clientLimits struct {
 	binding       atomic.Pointer[binding]                       // current while it has connections
 	lastTopic     [model.Directions]atomic.Pointer[sharedLimit] // the topic rule charged last
 	throttledKind atomic.Uint32                                 // Kind of the last throttle
+	listedAt      atomic.Pointer[time.Time]                     // see Client.NoteListing
 	membership                                                  // guarded by sharedState.mu
 
 	statusConnections int  // see StatusClient; guarded by sharedState.mu

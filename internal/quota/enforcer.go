@@ -64,7 +64,8 @@ type Enforcer struct {
 
 	hasRequestQuotas atomic.Bool // countByKind[Request] > 0
 
-	shared sharedState
+	shared  sharedState
+	denials usage.Denials
 }
 
 // New returns an Enforcer without quotas. reg may be nil.

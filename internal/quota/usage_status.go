@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -17,11 +18,12 @@ func (e *Enforcer) Usage(now time.Time, f report.UsageFilter) report.Usage {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	at := e.ticksOf(now)
-	return e.usageOf(e.shared.clients.All, report.NewUsageRows(f, clientUsage(e.shared.clients.Evicted(), e.clock, at)), at)
+	rows := report.NewUsageRows(f, clientUsage(e.shared.clients.Evicted(), e.clock, at))
+	return e.usageOf(e.shared.clients.All, e.denials.FailedLogins(now), rows, at)
 }
 
 // PoolUsage returns a pool and all its applications, or zero values for an unknown pool. It
-// visits no client of another pool.
+// visits no client of another pool. It omits failed logins, because anyone can claim a member's name.
 func (e *Enforcer) PoolUsage(now time.Time, name string) (report.PoolStatus, []report.ClientUsage) {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -32,16 +34,31 @@ func (e *Enforcer) PoolUsage(now time.Time, name string) (report.PoolStatus, []r
 	p := e.shared.pools[i]
 	at := e.ticksOf(now)
 	rows := report.NewUsageRows(report.UsageFilter{Group: report.PerApplication}, report.ClientUsage{})
-	return e.shared.poolStatus(p, at), e.usageOf(maps.Keys(p.clients), rows, at).Clients
+	return e.shared.poolStatus(p, at), e.usageOf(maps.Keys(p.clients), nil, rows, at).Clients
 }
 
-// usageOf adds clients to rows. The caller holds sharedState.mu.
-func (e *Enforcer) usageOf(clients iter.Seq[*clientRecord], rows *report.UsageRows, at int64) report.Usage {
+// usageOf adds clients and failed logins to rows. The caller holds sharedState.mu.
+func (e *Enforcer) usageOf(
+	clients iter.Seq[*clientRecord], logins map[usage.Key]*usage.Rejection, rows *report.UsageRows, at int64,
+) report.Usage {
 	for r := range clients {
-		rows.Add(clientUsage(r, e.clock, at), func(row *report.ClientUsage) {
+		u := clientUsage(r, e.clock, at)
+		u.Rejected = cmp.Or(u.Rejected, logins[r.Key])
+		delete(logins, r.Key)
+		rows.Add(u, func(row *report.ClientUsage) {
 			row.Produce.Limit = e.bindingLimit(r, model.Produce, at)
 			row.Fetch.Limit = e.bindingLimit(r, model.Fetch, at)
 		})
+	}
+	for key, rejection := range logins {
+		u := report.ClientUsage{
+			User: key.User, ClientID: key.ClientID, Application: usage.Application(key.ClientID), Clients: 1, Rejected: rejection,
+		}
+		if p := e.shared.match(key).pool; p != nil && key.User != usage.UnknownUser {
+			u.Pool = p.Name
+			u.Stored = p.Stored != nil
+		}
+		rows.Add(u, func(*report.ClientUsage) {})
 	}
 	return rows.Usage()
 }
@@ -76,7 +93,10 @@ func (e *Enforcer) scrapeUsage() usage.Scrape {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	now := e.ticksOf(time.Now())
-	return e.shared.clients.Scrape(e.options.MaxEntities, func(r *clientRecord) bool { return e.utilization(r, now) >= nearLimit }, now)
+	isNearLimit := func(r *clientRecord) bool { return e.utilization(r, now) >= nearLimit }
+	s := e.shared.clients.Scrape(e.options.MaxEntities, isNearLimit, now)
+	s.LastDenied = e.denials.Scrape(e.options.MaxEntities, time.Now())
+	return s
 }
 
 // Peaks returns the peak rates of the users, client IDs and applications that had traffic.

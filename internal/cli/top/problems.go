@@ -34,6 +34,11 @@ func (r Report) problemLines() (lines []string) {
 	for _, row := range r.Rejected[:min(len(r.Rejected), maxProblems)] {
 		reason := cmp.Or(row.Rejection.Message, row.Rejection.Error)
 		lines = append(lines, fmt.Sprintf("%s is rejected: %s", applicationName(row.User, row.Application), output.Printable(reason)))
+		if denied := row.Rejection.Denied; denied != nil {
+			for _, command := range denied.Commands {
+				lines = append(lines, "  "+output.Printable(command))
+			}
+		}
 	}
 	for _, b := range r.Bottlenecks[:min(len(r.Bottlenecks), maxProblems)] {
 		h := b.Heaviest

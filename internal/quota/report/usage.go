@@ -14,6 +14,7 @@ type UsageFilter struct {
 
 	Throttled bool   // only rows that are muted or were throttled within RateWindow
 	Rejected  bool   // only clients that were rejected within usage.RejectionWindow
+	Waiting   bool   // only clients that wait for a saturated resource
 	Search    string // each word must occur in the user, client ID or pool
 	Group     Grouping
 	Sort      Order // default ByRate
@@ -111,6 +112,7 @@ func (f *UsageFilter) matches(c *ClientUsage) bool {
 		}
 	}
 	return (!f.Rejected || c.Rejected != nil) &&
+		(!f.Waiting || c.Waiting.Share > 0) &&
 		(f.User == nil || *f.User == c.User) &&
 		(f.ClientID == nil || model.TruncateClientID(*f.ClientID) == c.ClientID) &&
 		(f.Application == nil || *f.Application == c.Application) &&

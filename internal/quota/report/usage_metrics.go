@@ -20,6 +20,8 @@ var (
 		"Time during which at least one of the client's connections was muted.", clientLabels...)
 	clientLastThrottledDesc = metric.NewDesc("kaasd_client_last_throttled_timestamp_seconds",
 		"When the client was last throttled, and by which limit.", "user", "client_id", "quota", "scope", "name")
+	userLastDeniedDesc = metric.NewDesc("kaasd_user_last_denied_timestamp_seconds",
+		"When a producer or consumer of the user last lacked an ACL, or its login last failed.", "user", "reason")
 	clientRequestsDesc    = entityDesc("kaasd_client_requests_total", "Requests of the client.")
 	clientConnectionsDesc = entityDesc("kaasd_client_connections", "Open connections of the client.")
 	clientsDesc           = metric.NewDesc("kaasd_client_tracked", "Pairs of user and client ID whose usage is kept.")
@@ -32,6 +34,7 @@ type UsageCollector func() usage.Scrape
 func (UsageCollector) Descs() []*metric.Desc {
 	return []*metric.Desc{
 		clientBytesDesc, clientThrottledDesc, clientLastThrottledDesc, clientRequestsDesc, clientConnectionsDesc, clientsDesc,
+		userLastDeniedDesc,
 	}
 }
 
@@ -39,6 +42,12 @@ func (UsageCollector) Descs() []*metric.Desc {
 func (c UsageCollector) Gather(out *metric.Table) {
 	s := c()
 	out.Gauge(clientsDesc, float64(s.Records))
+	byUser := func(a, b usage.DenialKey) int {
+		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Reason, b.Reason))
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(s.LastDenied), byUser) {
+		out.Gauge(userLastDeniedDesc, float64(s.LastDenied[l].Unix()), l.User, l.Reason)
+	}
 	byLabels := func(a, b usage.Key) int {
 		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.ClientID, b.ClientID))
 	}

@@ -9,10 +9,10 @@ import (
 // rates, because a producer may send only now and then.
 const RejectionWindow = time.Minute
 
-// Rejection is a failed write, or another request that failed at a tenant's limit or budget.
+// Rejection is a failed write, a Denial, or another request that failed at a tenant's limit or budget.
 type Rejection struct {
 	At      time.Time `json:"at"`
-	API     string    `json:"api,omitempty"`   // empty for a closed connection
+	API     string    `json:"api,omitempty"`   // empty for a closed connection or a login
 	Error   string    `json:"error,omitempty"` // the name of the Kafka error code
 	Message string    `json:"message"`
 	// Resource is set at a limit or budget, with the Pool or User that holds it. For a topic,
@@ -23,6 +23,17 @@ type Rejection struct {
 	// Key and Limit are set at a limit of the pool, such as max_storage.
 	Key   string `json:"key,omitempty"`
 	Limit int64  `json:"limit,omitempty"`
+
+	Denied *Permission `json:"denied,omitempty"`
+}
+
+// Permission is what the authorizer has denied.
+type Permission struct {
+	Operation string `json:"operation"`
+	Resource  string `json:"resource"` // such as TOPIC:orders, with the prefix of a namespace
+	ByDenyACL bool   `json:"by_deny_acl,omitempty"`
+	// Commands are alternatives that allow it, quoted for a shell. There is none if no ALLOW ACL helps.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // LastRejection holds a client's latest Rejection. It is safe for concurrent use.
@@ -32,12 +43,13 @@ type LastRejection struct{ last atomic.Pointer[Rejection] }
 func (l *LastRejection) Set(r Rejection) { l.last.Store(&r) }
 
 // Recent returns the rejection if it is within RejectionWindow, and otherwise nil.
-func (l *LastRejection) Recent(now time.Time) *Rejection {
-	last := l.last.Load()
-	if last == nil || now.Sub(last.At) >= RejectionWindow {
+func (l *LastRejection) Recent(now time.Time) *Rejection { return l.last.Load().recent(now) }
+
+func (r *Rejection) recent(now time.Time) *Rejection {
+	if r == nil || now.Sub(r.At) >= RejectionWindow {
 		return nil
 	}
-	recent := *last
+	recent := *r
 	recent.At = recent.At.UTC()
 	return &recent
 }

@@ -1,6 +1,8 @@
 package usage
 
 import (
+	"time"
+
 	"kaasd/internal/kafka"
 	"kaasd/internal/metric/series"
 	"kaasd/internal/quota/bucket"
@@ -87,6 +89,8 @@ func (t *Table[T]) report(r *Client[T], now int64) {
 type Scrape struct {
 	Series  map[Key]Values // by label values
 	Records int
+
+	LastDenied map[DenialKey]time.Time // from Denials.Scrape
 }
 
 // Values is the values of one series.
