@@ -7,9 +7,11 @@ tests:
       - series: kaasd_quota_entity_throttle_seconds_total{job="kaasd",instance="a",quota="produce",user="alice",client_id=""}
         values: 0+48x60
       - series: kaasd_quota_entity_bytes_total{job="kaasd",instance="a",quota="produce",user="alice",client_id=""}
-        values: 0+60000x60
+        values: 0+6144000x60
       - series: kaasd_quota_entity_limit_bytes_per_second{job="kaasd",instance="a",quota="produce",user="alice",client_id=""}
-        values: 1000x60
+        values: 102400x60
+      - {series: 'kaasd_quota_entity_throttle_seconds_total{job="kaasd",instance="b",quota="produce",user="alice"}', values: 0+60x60}
+      - {series: 'kaasd_quota_entity_limit_bytes_per_second{job="kaasd",instance="b",quota="produce",user="alice"}', values: 102400x60}
     promql_expr_test:
       - expr: round(kaasd:quota_entity_utilisation:ratio_rate5m, 0.001)
         eval_time: 30m
@@ -17,33 +19,29 @@ tests:
           - labels: '{job="kaasd",instance="a",quota="produce",user="alice"}'
             value: 1
     alert_rule_test:
-      - eval_time: 10m
+      - {eval_time: 5m, alertname: KaasdClientThrottled, exp_alerts: []}
+      - eval_time: 6m
         alertname: KaasdClientThrottled
-        exp_alerts: []
-      - eval_time: 30m
-        alertname: KaasdClientThrottled
-        exp_alerts:
-          - exp_labels: {severity: info, job: kaasd, instance: a, quota: produce, user: alice}
+        exp_alerts: &aliceIsThrottled
+          - exp_labels: {severity: warning, job: kaasd, quota: produce, user: alice}
             exp_annotations:
-              summary: user alice is throttled by its produce quota
-              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
+              summary: user alice is throttled by its produce quota of 100kiB/s
+              description: It has been throttled for 5 minutes. A producer fails records once its buffer is full or they time out.
               runbook: docs/alerts.md#kaasdclientthrottled
-      - eval_time: 30m
-        alertname: KaasdQuotaNearLimit
-        exp_alerts:
-          - exp_labels: {severity: info, job: kaasd, instance: a, quota: produce, user: alice}
-            exp_annotations:
-              summary: user alice uses 100% of its produce quota
-              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
-              runbook: docs/alerts.md#kaasdquotanearlimit
-  - name: a client of a user, and one with neither name
+      - {eval_time: 30m, alertname: KaasdClientThrottled, exp_alerts: *aliceIsThrottled}
+      - {eval_time: 30m, alertname: KaasdQuotaNearLimit, exp_alerts: []}
+  - name: a producer with pauses, a consumer without a name, and a client that is not throttled yet
     interval: 1m
     input_series:
-      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="produce",user="crm",client_id="sync"}', values: '0+48x60'}
-      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="fetch"}', values: '0+48x60'}
-      - {series: 'kaasd_quota_entity_bytes_total{instance="a",quota="produce",user="crm",client_id="sync"}', values: '0+60000x60'}
+      - series: kaasd_quota_entity_throttle_seconds_total{instance="a",quota="produce",user="crm",client_id="sync"}
+        values: 0+60x3 180+60x3 360+60x3 540+60x3 720+60x3 900+60x3 1080+60x3 1260+60x3
       - {series: 'kaasd_quota_entity_limit_bytes_per_second{instance="a",quota="produce",user="crm",client_id="sync"}', values: '1000x60'}
+      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="fetch"}', values: '0+48x60'}
+      - {series: 'kaasd_quota_entity_throttle_seconds_total{instance="a",quota="produce",user="crm",client_id="web"}', values: '0x60'}
+      - {series: 'kaasd_quota_entity_bytes_total{instance="a",quota="produce",user="crm",client_id="web"}', values: '0+57000x60'}
+      - {series: 'kaasd_quota_entity_limit_bytes_per_second{instance="a",quota="produce",user="crm",client_id="web"}', values: '1000x60'}
     alert_rule_test:
+      - {eval_time: 10m, alertname: KaasdClientThrottled, exp_alerts: []}
       - eval_time: 30m
         alertname: KaasdClientThrottled
         exp_alerts:
@@ -60,11 +58,33 @@ tests:
       - eval_time: 30m
         alertname: KaasdQuotaNearLimit
         exp_alerts:
-          - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: sync}
+          - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: web}
             exp_annotations:
-              summary: client sync of user crm uses 100% of its produce quota
+              summary: client web of user crm uses 95% of its produce quota
               description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: KaasdClientDenied
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_user_last_denied_timestamp_seconds{instance="a",user="billing",reason="acl"}', values: '_ 55+60x9 595x10'}
+      - {series: 'kaasd_user_last_denied_timestamp_seconds{instance="b",user="billing",reason="acl"}', values: '_ 55x19'}
+      - {series: 'kaasd_user_last_denied_timestamp_seconds{instance="a",user="_unknown",reason="login"}', values: '_ 55+60x9 595x10'}
+      - {series: 'kaasd_user_last_denied_timestamp_seconds{instance="a",user="typo",reason="login"}', values: '_ 55x19'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: KaasdClientDenied
+        exp_alerts:
+          - exp_labels: {severity: warning, user: billing, reason: acl}
+            exp_annotations:
+              summary: a client of user billing lacks an ACL
+              description: &denied It cannot produce or consume, and may be losing records. The web UI and kaasd quota top name the client and the cause.
+              runbook: docs/alerts.md#kaasdclientdenied
+          - exp_labels: {severity: warning, user: _unknown, reason: login}
+            exp_annotations:
+              summary: a client without a known user cannot log in
+              description: *denied
+              runbook: docs/alerts.md#kaasdclientdenied
+      - {eval_time: 12m, alertname: KaasdClientDenied, exp_alerts: []}
   - name: request time and partition changes near their limits
     interval: 1m
     input_series:
@@ -711,23 +731,30 @@ tests:
       - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="topic",name="t",direction="produce"}', values: '0+5x30'}
       - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="topic",name="t",direction="fetch"}', values: '0+50x30'}
       - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="broker",direction="fetch"}', values: '0+50x30'}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="pool",name="p",direction="produce"}', values: '1048576x30'}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="topic",name="t",direction="produce"}', values: '1000x30'}
     alert_rule_test:
+      - eval_time: 6m
+        alertname: KaasdSharedLimitThrottling
+        exp_alerts:
+          - &poolIsThrottled
+            exp_labels: {severity: warning, scope: pool, name: p, direction: produce}
+            exp_annotations:
+              summary: the limit of tenant p throttles produce to 1MiB/s
+              description: It has throttled producers for 5 minutes, so they may fail records. kaasd quota top names the application that uses it up.
+              runbook: docs/alerts.md#kaasdsharedlimitthrottling
       - eval_time: 25m
         alertname: KaasdSharedLimitThrottling
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a, scope: pool, name: p, direction: produce}
-            exp_annotations:
-              summary: the limit of tenant p throttles produce on a
-              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
-              runbook: docs/alerts.md#kaasdsharedlimitthrottling
+          - *poolIsThrottled
           - exp_labels: {severity: warning, instance: a, scope: topic, name: t, direction: fetch}
             exp_annotations:
-              summary: the topic rule t throttles fetch on a
+              summary: the topic rule t throttles fetch
               description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
           - exp_labels: {severity: warning, instance: a, scope: broker, direction: fetch}
             exp_annotations:
-              summary: the broker total throttles fetch on a
+              summary: the broker total throttles fetch
               description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
   - interval: 1m

@@ -116,7 +116,8 @@ var brokerIncidents = []incident{
 			client := d.connect("old", kgo.SASL(plain.Auth{User: member, Pass: "outdated"}.AsMechanism()))
 			return d.repeat(func(ctx context.Context) { _ = client.Ping(ctx) })
 		},
-		symptoms: rises(1.5, `kaasd_authentications_total result="failure"`),
+		symptoms: rises(1.5, `kaasd_authentications_total result="failure"`).and(followsClock(lastDenied)),
+		fires:    []string{`KaasdClientDenied{user="app",reason="login"}`},
 		later:    []string{"KaasdAuthenticationFailures"},
 	},
 	{

@@ -21,6 +21,8 @@ const (
 	// deadline is the minute of an incident at which its alerts must fire. It leaves one of the five
 	// minutes that the manual promises to an evaluation that comes just before the scrape.
 	deadline = 4
+	// sustainedDeadline is the deadline of an alert that waits for five minutes.
+	sustainedDeadline = 7
 )
 
 // drill is two releases and their recording. Its own methods and fields of a release are those of prod.
@@ -141,16 +143,17 @@ type incident struct {
 	cause     func(*drill) (remedy func()) // the remedy is the runbook's; nil if the incident is over at once
 	symptoms  symptoms                     // none if cause and remedy return only once they have had their effect
 
-	fires  []string // from the deadline until the remedy, or at the deadline if there is none
-	within int      // replaces the deadline
-	later  []string // before the remedy
-	may    []string
-	panels map[string]string // by title, a comparison that the panel's query passes at the deadline
+	fires     []string // from the deadline until the remedy, or at the deadline if there is none
+	within    int      // replaces the deadline
+	sustained []string // from sustainedDeadline until the remedy, and only one of each
+	later     []string // before the remedy
+	may       []string
+	panels    map[string]string // by title, a comparison that the panel's query passes at the deadline
 }
 
 func (in incident) run(t *testing.T, clustered bool) {
 	d := newDrill(t, clustered)
-	alerts := slices.Concat(in.fires, in.later, in.may)
+	alerts := slices.Concat(in.fires, in.sustained, in.later, in.may)
 	if in.configure != nil {
 		in.configure(d)
 	}
@@ -163,6 +166,7 @@ func (in incident) run(t *testing.T, clustered bool) {
 	d.wantOnly()
 
 	due := d.now() + cmp.Or(in.within, deadline)
+	sustainedDue := d.now() + sustainedDeadline
 	remedy := in.cause(d)
 	d.hold(phaseMinutes, func(p phase) error {
 		if in.place == cluster {
@@ -172,6 +176,12 @@ func (in incident) run(t *testing.T, clustered bool) {
 	})
 	for _, alert := range in.fires {
 		d.wantSome(due, d.firing(alert))
+	}
+	for _, alert := range in.sustained {
+		for _, minute := range []int{sustainedDue, d.now()} {
+			d.wantSome(minute, d.firing(alert))
+			d.wantNone(minute, fmt.Sprintf(`count(ALERTS{alertname=%q,alertstate="firing"}) > 1`, nameOf(alert)))
+		}
 	}
 	for title, comparison := range in.panels {
 		d.wantSome(due, "("+d.panel(title)+") "+comparison)
@@ -217,7 +227,7 @@ func TestIncidents(t *testing.T) {
 func TestEachCriticalAlertHasADrill(t *testing.T) {
 	drilled := map[string]bool{}
 	for _, in := range allIncidents() {
-		for _, alert := range slices.Concat(in.fires, in.later) {
+		for _, alert := range slices.Concat(in.fires, in.sustained, in.later) {
 			drilled[nameOf(alert)] = true
 		}
 	}

@@ -7,13 +7,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"kaasd/test/harness"
 )
 
-const abandoned = "kaasd_tenant_abandoned_requests_total"
+const (
+	abandoned  = "kaasd_tenant_abandoned_requests_total"
+	lastDenied = "kaasd_user_last_denied_timestamp_seconds"
+)
 
 var teamIsThrottled = above(0.5, `kaasd_team_application_throttled_ratio application="checkout"`).and(followsClock(lastThrottled))
 
@@ -28,7 +32,7 @@ var tenantIncidents = []incident{
 		configure: func(d *drill) { d.addFlags("--quota-window-num=2") }, // a short burst
 		symptoms:  teamIsThrottled.and(rises(0.6, "kaasd_quota_entity_throttle_seconds_total"), flows(0.95*(8<<10), "kaasd_quota_entity_bytes_total")),
 		fires:     []string{`KaasdTeamApplicationThrottled{application="checkout"}`},
-		later:     []string{`KaasdClientThrottled{user="app",client_id="checkout"}`, `KaasdQuotaNearLimit{user="app",client_id="checkout"}`},
+		sustained: []string{`KaasdClientThrottled{user="app",client_id="checkout",severity="warning"}`},
 		panels:    map[string]string{"Throttled clients": "== 1", "Throttled entities": "== 1", "Highest use": "> 0.5"},
 	},
 	{
@@ -38,10 +42,59 @@ var tenantIncidents = []incident{
 			d.keepWriting("checkout", 2000)
 			return func() { d.kaasd("tenant set shop --produce 100MiB") }
 		},
-		symptoms: teamIsThrottled.and(rises(0.6, "kaasd_quota_shared_throttled_seconds_total")),
-		fires:    []string{"KaasdTeamApplicationThrottled"},
-		later:    []string{`KaasdSharedLimitThrottling{scope="pool",name="shop"}`},
-		panels:   map[string]string{"Throttled clients": "== 1", "Worst state by tenant (worst 20)": "== 2"},
+		symptoms:  teamIsThrottled.and(rises(0.6, "kaasd_quota_shared_throttled_seconds_total")),
+		fires:     []string{"KaasdTeamApplicationThrottled"},
+		sustained: []string{`KaasdSharedLimitThrottling{scope="pool",name="shop"}`},
+		panels:    map[string]string{"Throttled clients": "== 1", "Worst state by tenant (worst 20)": "== 2"},
+	},
+	{
+		name: "a client nears its quota", place: singleNode,
+		cause: func(d *drill) func() {
+			d.kaasd("quota set --user " + member + " --client-id checkout produce=8KiB")
+			d.keepWriting("checkout", 500)
+			return func() { d.kaasd("quota set --user " + member + " --client-id checkout produce=100MiB") }
+		},
+		// The burst takes the excess for many minutes.
+		configure: func(d *drill) { d.addFlags("--quota-window-num=10000") },
+		symptoms:  flows(8<<10, "kaasd_quota_entity_bytes_total"),
+		later:     []string{`KaasdQuotaNearLimit{user="app",client_id="checkout"}`},
+	},
+	{
+		name: "a service has no ACL",
+		configure: func(d *drill) {
+			for _, b := range d.brokers {
+				b.Users = append(b.Users, "billing")
+			}
+		},
+		cause: func(d *drill) func() {
+			d.keepWriting("invoices", 100, login("billing"), kgo.DefaultProduceTopic("shop.orders"))
+			return func() { d.kaasd("acl add --user billing --producer --topic shop.orders") }
+		},
+		symptoms: followsClock(lastDenied),
+		fires:    []string{`KaasdClientDenied{user="billing",reason="acl"}`},
+	},
+	{
+		name: "a tool lists what it may not describe",
+		configure: func(d *drill) {
+			for _, b := range d.brokers {
+				b.Users = append(b.Users, "monitor")
+			}
+		},
+		prepare: func(d *drill) {
+			d.createGroups(0, 3)
+			d.kaasd("acl add --user monitor --cluster --operation describe")
+		},
+		cause: func(d *drill) func() {
+			tool := kadm.NewClient(d.connect("lag-exporter", login("monitor")))
+			return d.repeat(func(ctx context.Context) {
+				groups, _ := tool.ListGroups(ctx)
+				_, _ = tool.Lag(ctx, groups.Groups()...)
+				_, _ = tool.ListTopics(ctx)
+				_, _ = tool.DescribeAllLogDirs(ctx, nil)
+				_, _ = tool.DescribeBrokerConfigs(ctx)
+			})
+		},
+		symptoms: rises(0, `kaasd_request_errors_total api="FindCoordinator" error="GROUP_AUTHORIZATION_FAILED"`), // and no alert
 	},
 	{
 		name: "throttled clients have no series", place: singleNode,
