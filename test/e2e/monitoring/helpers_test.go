@@ -42,6 +42,7 @@ func start(t *testing.T, cmd *exec.Cmd) *harness.Process {
 type browser struct {
 	driver *harness.Process
 	steps  io.Writer
+	dir    string // in which the commands of the page run
 }
 
 // openBrowser opens url until the test ends. module is the file in browser/ that has the steps.
@@ -50,7 +51,8 @@ func openBrowser(t *testing.T, b *harness.Broker, module, url string) *browser {
 	chromium, err := exec.LookPath("chromium")
 	must(t, err)
 	cmd := harness.Command("node", "browser/driver.mjs", chromium, module, url)
-	cmd.Env = append(cmd.Env, "NODE_PATH="+harness.Cache("browser", "node_modules"), "BINARY="+b.Binary)
+	dir := t.TempDir()
+	cmd.Env = append(cmd.Env, "NODE_PATH="+harness.Cache("browser", "node_modules"), "BINARY="+b.Binary, "COMMAND_DIR="+dir)
 	steps, err := cmd.StdinPipe()
 	must(t, err)
 	driver := start(t, cmd)
@@ -58,7 +60,7 @@ func openBrowser(t *testing.T, b *harness.Broker, module, url string) *browser {
 		steps.Close()
 		_ = driver.Wait() // check has reported any failure
 	})
-	return &browser{driver, steps}
+	return &browser{driver, steps, dir}
 }
 
 // check runs each step as a subtest. A failure ends the test, because steps build on each other.

@@ -24,7 +24,6 @@ func TestReportsShowAWaitForMemory(t *testing.T) {
 	for range 20 {
 		device := newClient(t, b.LoginAddress, "device", login, kgo.Dialer(harness.SlowDialer(100_000)), kgo.DisableIdempotentWrite())
 		produceDespiteErrors(t, device, "readings", 200_000)
-		t.Cleanup(device.Close) // ends the request in flight
 	}
 
 	for want, args := range map[string][]string{
@@ -48,6 +47,5 @@ func TestUIShowsAnOfflinePartition(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(b.DataDir, "orders-0"), []byte("not a directory"), 0o600))
 	producer := newClient(t, b.Address, "checkout", kgo.DisableIdempotentWrite())
 	produceDespiteErrors(t, producer, "orders", 100)
-	t.Cleanup(producer.Close)
 	openBrowser(t, b, "incidents.mjs", "http://"+b.HTTP+"/ui/").check(t, "offlinePartition")
 }

@@ -117,6 +117,7 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 func produceDespiteErrors(t *testing.T, client *kgo.Client, topic string, size int) {
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
+	t.Cleanup(client.Close) // ends the request in flight
 	wg.Go(func() {
 		for t.Context().Err() == nil {
 			client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, size)})

@@ -34,13 +34,16 @@ func TestUIOfLoadedBroker(t *testing.T) {
 // TestUIFromStartToOutage runs over TLS with basic authentication.
 func TestUIFromStartToOutage(t *testing.T) {
 	t.Parallel()
-	b := harness.RunSingleNode(t, "--quota-model", "kafka", "--memory-limit", "4GiB", "--http-config-file", writeWebConfig(t))
+	ca := certificatetest.NewAuthority(t, "test CA")
+	b := harness.RunSingleNode(t, "--quota-model", "kafka", "--memory-limit", "4GiB", "--http-config-file", writeWebConfig(t, ca))
 	browser := openBrowser(t, b, "ui.mjs", "https://operator:test-secret@"+b.HTTP+"/ui/")
 	browser.check(t, "empty")
 
 	client := newClient(t, b.Address, markupClientID)
 	keepProducing(t, client, "orders")
-	browser.check(t, "markupStaysText")
+	writeFile(t, browser.dir, "http-password", "test-secret")
+	writeFile(t, browser.dir, "ca.crt", string(ca.Cert))
+	browser.check(t, "markupStaysText", "suggestionWithPassword")
 	client.Close()
 
 	harness.Run(t, harness.Command(b.Binary, "quota", "set", "--bootstrap-server", b.Address, "--client-id", "deployer", "mutation=0.01"))
@@ -71,10 +74,10 @@ func TestUIFromStartToOutage(t *testing.T) {
 	browser.check(t, "brokerBackWithFullDisk", "fillingDisk")
 }
 
-func writeWebConfig(t *testing.T) string {
+func writeWebConfig(t *testing.T, ca *certificatetest.Authority) string {
 	t.Helper()
 	dir := t.TempDir()
-	cert, key := certificatetest.NewAuthority(t, "test CA").Issue(t, pkix.Name{CommonName: "broker"}, nil).Write(t, dir)
+	cert, key := ca.Issue(t, pkix.Name{CommonName: "broker"}, nil).Write(t, dir)
 	hash, err := bcrypt.GenerateFromPassword([]byte("test-secret"), bcrypt.MinCost)
 	must(t, err)
 	const config = "tls_server_config: {cert_file: %q, key_file: %q}\nbasic_auth_users: {operator: %q}\n"

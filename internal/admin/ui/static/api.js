@@ -7,6 +7,9 @@ const TIMEOUT_MS = 10_000;
 /** The number of rows that a table requests. */
 export const ROWS = "100";
 
+/** The number of tenants that rows are chosen from. A search also finds the names that contain a tenant's. */
+export const MAX_TENANTS = "2000";
+
 /** @type {Direction[]} */
 export const DIRECTIONS = ["produce", "fetch"];
 

@@ -1,7 +1,10 @@
 // Formats numbers and names for display and for the shell.
 
+/** @import { Status } from "./schema.js" */
+
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
-const NON_PRINTING = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+/** Includes all spaces but the plain one, because a browser copies a no-break space as that. */
+const NON_PRINTING = /(?! )[\p{Cc}\p{Cf}\p{Z}]/gu;
 
 /**
  * Rounds a size for display.
@@ -73,8 +76,11 @@ export function exactBytes(n) {
  */
 export const quotaArgument = (quota, limit) => `${quota}=${quota === "produce" || quota === "fetch" ? exactBytes(limit) : limit}`;
 
+/** @param {Status} status */
+export const policyFile = ({ policy }) => policy?.file?.split("/").at(-1) ?? "the policy file";
+
 /**
- * Makes control characters and bidirectional overrides visible.
+ * Makes control characters, unusual spaces and bidirectional overrides visible.
  * @param {string} text
  */
 export function printable(text) {

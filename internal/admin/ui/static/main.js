@@ -6,13 +6,13 @@ import { banner, banners } from "./banners.js";
 import { byId, render } from "./dom.js";
 import { clock } from "./format.js";
 import { advance, backfill } from "./history.js";
-import { clientLink, route } from "./links.js";
+import { clientLink, loadControls, route, saveControl } from "./links.js";
 import { showBroker } from "./views/broker.js";
 import { recordUsage, showClients } from "./views/clients.js";
 import { showCluster, showClusterScope } from "./views/cluster.js";
 import { showDetail } from "./views/detail.js";
 import { showGroups } from "./views/groups.js";
-import { showTenant } from "./views/tenant.js";
+import { openTenant, showTenant } from "./views/tenant.js";
 import { recordTenants, showTenants } from "./views/tenants.js";
 import { showTopics } from "./views/topics.js";
 import { badge } from "./widgets.js";
@@ -38,6 +38,12 @@ let pendingDetail = "";
 let wake = () => {};
 /** Whether the charts may need samples that the page has not taken. */
 let needsHistory = true;
+/** The address of the page that is shown, without the details of a client. */
+let page = "";
+/** @type {Map<string, number>} How far each page was scrolled when it was left. */
+const positions = new Map();
+/** @type {number | undefined} Where to scroll once the page has its rows. */
+let pendingPosition;
 
 function currentView() {
   const { path } = route();
@@ -45,12 +51,20 @@ function currentView() {
 }
 
 function navigate() {
+  if (page !== clientLink(null)) {
+    positions.set(page, scrollY);
+    page = clientLink(null);
+    pendingPosition = positions.get(page) ?? 0;
+  }
   const view = currentView();
   const section = view === "tenant" ? "tenants" : view;
   for (const id of Object.keys(views)) {
     byId(id).hidden = id !== view;
     document.querySelector(`nav [href="#/${id}"]`)?.setAttribute("aria-current", id === section ? "page" : "false");
   }
+  loadControls(byId(view));
+  if (view === "tenant") openTenant();
+  if (pendingPosition !== undefined) scrollTo(0, pendingPosition);
   const { client } = route();
   pendingDetail = client ? location.hash : "";
   if (!client) dialog.close();
@@ -86,6 +100,9 @@ async function refresh() {
   render("connection", badge("Live", "good"));
   render("banners", ...banners(snapshot, view));
   render("detail-banners");
+  if (hash !== location.hash) return;
+  if (pendingPosition) scrollTo(0, pendingPosition);
+  pendingPosition = undefined;
 }
 
 /** @param {Error} error */
@@ -111,11 +128,20 @@ function followRowLink({ target }) {
   target.closest("tr")?.querySelector("a")?.click();
 }
 
+/** @param {Event} event */
+function changeControl({ target }) {
+  if (!(target instanceof HTMLInputElement || target instanceof HTMLSelectElement)) return;
+  saveControl(target);
+  page = clientLink(null);
+  needsHistory ||= target.name === "group";
+  wake();
+}
+
+history.scrollRestoration = "manual"; // the browser would scroll before the view has changed
 addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
 addEventListener("click", followRowLink);
-addEventListener("input", () => wake());
-byId("client-group").addEventListener("input", () => (needsHistory = true));
+addEventListener("input", changeControl);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => wake());
 byId("detail-close").addEventListener("click", () => dialog.close());
 dialog.addEventListener("close", () => location.assign(clientLink(null)));

@@ -1,10 +1,12 @@
-// Explains why the broker rejects a client, and what helps.
+// Explains why the broker rejects a client or a tenant, and what helps.
 
 /** @import { Child } from "./dom.js" */
-/** @import { Client, Rejection, Snapshot } from "./schema.js" */
-import { hint, policyFile, tenantCommand } from "./advice.js";
+/** @import { Client, Holding, Permission, Rejection, Snapshot } from "./schema.js" */
+import { get, MAX_TENANTS } from "./api.js";
+import { kafkaCommand, tenantCommand } from "./commands.js";
 import { h } from "./dom.js";
-import { exactBytes, printable } from "./format.js";
+import { bytes, count, exactBytes, policyFile, printable } from "./format.js";
+import { hint, NEAR_LIMIT } from "./widgets.js";
 
 /** @type {Record<string, string | undefined>} What helps against an error that no limit of a tenant causes. */
 const REMEDIES = {
@@ -12,8 +14,7 @@ const REMEDIES = {
   RECORD_LIST_TOO_LARGE: "Send smaller batches, or raise the topic's segment.bytes.",
   INVALID_TIMESTAMP: "Check the client's clock, and the topic's message.timestamp settings.",
   KAFKA_STORAGE_ERROR: "Check the free disk space and the broker's log.",
-  TOPIC_AUTHORIZATION_FAILED: 'The user needs Write on the topic. See "kaasd acl list".',
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 'The user needs Write on the transactional ID. See "kaasd acl list".',
+  SASL_AUTHENTICATION_FAILED: "Check the client's user name, password and mechanism. Anyone can claim a name, so check the address too.",
 };
 
 /** @type {Record<string, string | undefined>} How a tenant gets below a limit by itself. */
@@ -26,30 +27,61 @@ const WAYS_TO_FREE = {
 };
 
 /**
- * @param {Rejection} rejection
+ * Says how a tenant gets below its current limit.
+ * @param {string} pool
+ * @param {Holding} holding
  * @param {Snapshot} snapshot
  * @returns {Child[]}
  */
-function remedy({ error = "", resource = "", pool = "", key, limit = 0 }, { policy, status }) {
-  if (!key) {
-    const text = REMEDIES[error]; // the message of a budget has its own remedy
-    return [text && hint(text)];
-  }
+export function holdingRemedy(pool, { resource, unit, used, limit }, { policy, status }) {
   const free = WAYS_TO_FREE[resource] ?? "";
+  const key = `max_${resource}`;
+  if (!limit) return [hint(`${free} Or give the broker more capacity, of which this tenant has its fair share.`)];
   if (!policy.pools.some((p) => p.name === pool && p.stored)) {
     return [hint(`${free} Or raise "${key}" of pool ${pool} in ${policyFile(status)}.`)];
   }
-  const doubled = resource === "storage" ? exactBytes(2 * limit) : String(2 * limit);
-  return [hint(`${free} Or double the limit:`), tenantCommand(pool, key, doubled, status)];
+  let raised = 2 * limit;
+  while (used >= NEAR_LIMIT * raised) raised *= 2; // the limit may have been set below what it holds
+  return [hint(`${free} Or raise the limit:`), tenantCommand(pool, key, unit === "bytes" ? exactBytes(raised) : String(raised), status)];
+}
+
+/**
+ * A rejection is shown for a minute, so its limit may have changed.
+ * @param {Rejection} rejection
+ * @param {Snapshot} snapshot
+ */
+async function limitRemedy({ resource, pool = "", key, limit = 0 }, snapshot) {
+  const { tenants } = await get("tenants", { search: pool, limit: MAX_TENANTS });
+  const holding = tenants.find((t) => t.pool === pool)?.resources.find((r) => r.resource === resource);
+  if (!holding?.limit) return [hint(`Since then, ${key} has been removed.`)];
+  if (holding.limit > limit && holding.used < NEAR_LIMIT * holding.limit) {
+    return [hint(`Since then, ${key} has been raised to ${holding.unit === "bytes" ? bytes(holding.limit) : count(holding.limit)}.`)];
+  }
+  return holdingRemedy(pool, holding, snapshot);
+}
+
+/**
+ * @param {Permission} permission
+ * @param {Snapshot} snapshot
+ */
+function permissionRemedy({ operation, resource, by_deny_acl, commands = [] }, { status }) {
+  if (by_deny_acl) return [hint(`A DENY ACL forbids ${operation} on ${resource}. Find it with "kaasd acl list".`)];
+  const leads = commands.length > 1 ? ["If it is a producer:", "If it is a consumer:"] : ["To allow it:"];
+  const steps = commands.map((line, i) => h("div", { class: "step" }, hint(leads[i]), kafkaCommand([line], status)));
+  return [operation === "IDEMPOTENT_WRITE" && hint("The user may not write to any topic. Allowing one also allows this."), ...steps];
 }
 
 /**
  * @param {Client} client
  * @param {Snapshot} snapshot
- * @returns {Child[]}
+ * @returns {Promise<Child[]>}
  */
-export function explainRejection({ rejected }, snapshot) {
+export async function explainRejection({ rejected }, snapshot) {
   if (!rejected) return [];
   const what = rejected.api ? `${rejected.api} fails with ${rejected.error}` : "Connections are closed";
-  return [h("p", {}, what, rejected.message && `: ${printable(rejected.message)}`), ...remedy(rejected, snapshot)];
+  const cause = h("p", {}, what, rejected.message && `: ${printable(rejected.message)}`);
+  if (rejected.denied) return [cause, ...permissionRemedy(rejected.denied, snapshot)];
+  if (rejected.key) return [cause, ...(await limitRemedy(rejected, snapshot))];
+  const text = REMEDIES[rejected.error ?? ""]; // the message of a budget has its own remedy
+  return [cause, text && hint(text)];
 }

@@ -15,8 +15,8 @@ import { tenantLink } from "./links.js";
  */
 
 export const NEAR_LIMIT = 0.9;
-const MAX_NAME = 26; // characters
-const NAME_TAIL = 12;
+const MAX_NAME = 80; // characters
+const NAME_TAIL = 30;
 
 /** @param {...Child} content */
 export const dim = (...content) => h("span", { class: "dim" }, ...content);
@@ -26,6 +26,9 @@ export const small = (...content) => h("small", {}, ...content);
 
 /** @param {...Child} content */
 export const strong = (...content) => h("strong", {}, ...content);
+
+/** @param {string} text */
+export const hint = (text) => h("p", { class: "dim" }, printable(text));
 
 /**
  * @param {Child} text
@@ -40,10 +43,9 @@ export const badge = (text, tone = "") => h("span", { class: `badge ${tone}` }, 
 export function name(text) {
   if (!text) return dim("(empty)");
   const characters = [...printable(text)];
-  if (characters.length <= MAX_NAME) return h("bdi", { class: "name", title: printable(text) }, printable(text));
   // Long names often differ only at the end, so the middle gives way.
-  const parts = [characters.slice(0, -NAME_TAIL), characters.slice(-NAME_TAIL)].map((part) => h("span", {}, part.join("")));
-  return h("bdi", { class: "name long", title: printable(text) }, ...parts);
+  if (characters.length > MAX_NAME) characters.splice(MAX_NAME - NAME_TAIL, characters.length - MAX_NAME, "\u2026");
+  return h("bdi", { class: "name", title: printable(text) }, characters.join(""));
 }
 
 /**
@@ -85,10 +87,10 @@ export const card = (title, content) => h("section", { class: "card" }, h("heade
 
 /**
  * @param {string} title
- * @param {string} hint
+ * @param {string} text
  * @param {Child} [action]
  */
-export const empty = (title, hint, action) => h("div", { class: "empty" }, strong(title), h("p", { class: "dim" }, hint), action);
+export const empty = (title, text, action) => h("div", { class: "empty" }, strong(title), hint(text), action);
 
 /**
  * @param {string} label
@@ -120,13 +122,20 @@ export function command(text) {
  * @param {(row: Row) => string} [key] identifies a row when the order changes
  */
 export function table(rows, columns, key) {
-  const head = columns.map((c) => h("th", { scope: "col", class: c.number ? "number" : "" }, c.title));
+  const head = columns.map((c) => h("th", { scope: "col", "data-label": c.title, class: c.number ? "number" : "" }, c.title));
   const body = rows.map((row) => {
     const cells = columns.map((c) => h("td", { "data-label": c.title, class: c.number ? "number" : "" }, ...[c.cell(row)].flat()));
     return h("tr", key ? { "data-key": key(row) } : {}, ...cells);
   });
   return h("div", { class: "scroll" }, h("table", {}, h("thead", {}, h("tr", {}, ...head)), h("tbody", {}, ...body)));
 }
+
+/**
+ * Shows a byte rate without a bar.
+ * @param {number} value
+ * @param {string} note
+ */
+export const plainRate = (value, note) => h("div", { class: "usage" }, value > 0 ? rate(value) : dim("-"), " ", value > 0 && dim(note));
 
 /**
  * Shows a byte rate, and a bar if it has a limit.
@@ -136,7 +145,7 @@ export function table(rows, columns, key) {
  * @param {string} each what has the limit for itself, if the rate is a sum of several
  */
 export function usageBar(value, limit, sharedUse = 0, each = "") {
-  if (!limit) return h("div", { class: "usage" }, value > 0 ? rate(value) : dim("-"), " ", value > 0 && dim("no limit"));
+  if (!limit) return plainRate(value, "no limit");
   const own = each ? sharedUse : value / limit;
   const bound = each ? `${rate(limit)} per ${each}` : `of ${rate(limit)}`;
   return h("div", { class: "usage" }, rate(value), " ", dim(bound), bar(Math.max(own, sharedUse), own));

@@ -10,6 +10,8 @@ export async function waitForMemory(page) {
   await shows(page, "#tenant-table tr", /^shop stored tenant .*Waiting \d+% for memory/);
   await openView(page, "Clients");
   await shows(page, "#client-table tr", /^device .* Waiting \d+% for memory/);
+  await shows(page, "#throttled", /^device .* Waiting \d+% for memory It waits/);
+  await shows(page, "#client-stats", /Throttled 0 ?and 1 application waiting/);
   await page.click('#client-table tr:has-text("device") .sparkline');
   await shows(page, "dialog .advice", /^It waits \d+% of the time for the broker's memory for requests\. If other clients wait .* raise queued\.max\.request\.bytes/);
 }

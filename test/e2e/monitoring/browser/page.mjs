@@ -32,7 +32,7 @@ export async function openView(page, name) {
 
 export async function closeDetail(page) {
   await page.keyboard.press("Escape");
-  await page.waitForURL(/#\/clients$/);
+  await page.waitForURL(/#\/clients(?!.*client_id=)/);
 }
 
 export async function screenshot(page, name) {
@@ -46,11 +46,43 @@ export async function screenshot(page, name) {
  */
 export async function fitsWidth(page, name) {
   const overflowing = (elements) => elements.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.innerText);
-  await eventually(async () => assert.deepEqual(await page.$$eval("html, dialog, .card, .scroll", overflowing), []));
+  await eventually(async () => assert.deepEqual(await page.$$eval("html, dialog, .card, .scroll, .name", overflowing), []));
   await screenshot(page, name);
 }
 
-/** @param {string} command a kaasd command that the UI offers */
-export function runCommand(command) {
-  execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command}`]);
+/**
+ * Checks that the page fits a desktop, a small laptop and a phone, and that it cuts no name.
+ * @param {import("playwright-core").Page} page
+ * @param {string} name
+ */
+export async function atEachWidth(page, name) {
+  const before = page.viewportSize();
+  for (const width of [1360, 1250, 1024, 360]) {
+    await page.setViewportSize({ width, height: 1300 });
+    await fitsWidth(page, `${name}-${width}`);
+  }
+  await page.setViewportSize(before);
+}
+
+/**
+ * Waits until the page offers a command, copies it with its button, and runs it.
+ * @param {import("playwright-core").Page} page
+ * @param {RegExp} pattern
+ * @param {string} flags to append
+ * @returns {Promise<string>} its output
+ */
+export async function runOffered(page, pattern, flags = "") {
+  await page.context().grantPermissions(["clipboard-read"]);
+  const command = await eventually(async () => {
+    const offers = page.locator(".command").filter({ visible: true });
+    const texts = await offers.locator("code").allTextContents();
+    const index = texts.findLastIndex((text) => pattern.test(text)); // a dialog comes last
+    assert.ok(index >= 0, `none matches ${pattern}:\n${texts.join("\n")}`);
+    await offers.nth(index).locator("button").click({ timeout: 5000 });
+    const copied = await page.evaluate(() => navigator.clipboard.readText());
+    assert.match(copied, pattern);
+    return copied;
+  });
+  await page.evaluate(() => getSelection().empty());
+  return execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command} ${flags}`], { cwd: process.env.COMMAND_DIR, encoding: "utf8" });
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
+import { eventually, fitsWidth, openView, runOffered, screenshot, shows } from "./page.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -41,7 +41,7 @@ export async function pendingTotal(page) {
 
 /** @param {Page} page */
 export async function worstStateFirst(page) {
-  await page.goto(new URL("#/pools", page.url()).href); // the view's earlier name
+  await openView(page, "Tenants");
   await shows(page, "#tenant-table tbody", /^logs stored tenant Rejected storage .* shop stored tenant Throttled .* billing stored tenant OK /);
   await shows(page, "#banners", /1 client was rejected in the last minute/);
 }
@@ -86,7 +86,7 @@ export async function narrowTenant(page) {
 
 /** @param {Page} page */
 export async function commandsWork(page) {
-  runCommand(await page.locator('#throttled code:has-text("--client-id-prefix")').first().textContent());
+  await runOffered(page, /--client-id-prefix/);
   await page.click('#client-table tr:has-text("checkout") a');
   await shows(page, "dialog tr", /^produce \d+ KiB\/s .*prefix.* Kafka API/);
 }

@@ -1,7 +1,7 @@
 // The steps of ui_test.go.
 
 import assert from "node:assert/strict";
-import { closeDetail, eventually, fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
+import { closeDetail, eventually, fitsWidth, openView, runOffered, screenshot, shows } from "./page.mjs";
 
 const ROWS = "#client-table tbody tr";
 
@@ -23,6 +23,14 @@ export async function empty(page) {
     await openView(page, view);
     await shows(page, ".view", text);
   }
+}
+
+/** @param {import("playwright-core").Page} page */
+export async function suggestionWithPassword(page) {
+  await openView(page, "Tenants");
+  const command = /^kaasd quota suggest --http https:\S+ --http-user operator --http-password-file http-password$/;
+  await eventually(async () => assert.match(await runOffered(page, command, "--http-ca ca.crt"), /pools:/));
+  await openView(page, "Clients");
 }
 
 export async function light(page) {
@@ -61,7 +69,7 @@ export async function tenants(page) {
 export async function tenantPage(page) {
   await page.click('#tenant-table tr:has-text("batch") .sparkline');
   await shows(page, "#tenant-title", /^batch pool of the policy file. Client IDs: batch-\* Throttled/);
-  await shows(page, "#tenant-summary", /Throttled now batch-1 .* weight in the broker total 2 .* connections \d+ of 50/);
+  await shows(page, "#tenant-summary", /Throttled or waiting now batch-1 .* weight in the broker total 2 .* connections \d+ of 50/);
   await isDrawn(page, "#tenant-produce", "--warn");
   await page.click("#tenant-tables a");
   await shows(page, "dialog", /^batch-1 User ANONYMOUS in pool batch/);
@@ -107,7 +115,7 @@ export async function keyboardOnly(page) {
   await press("Tab", "Tab", "Enter");
   await shows(page, ".view", /Produce by tenant/);
   await press("Shift+Tab", "Enter");
-  await shows(page, ".view", /Throttled now/);
+  await shows(page, ".view", /Throttled or waiting now/);
   await press("/", ..."bill");
   await shows(page, "#client-count", /^1$/);
   await press("Tab", "Tab");
@@ -131,7 +139,7 @@ export async function markupStaysText(page) {
   assert.equal(await page.locator("main img, dialog img").count(), 0);
 
   await shows(page, "dialog", /No produce limit applies/);
-  runCommand(await page.textContent("dialog code"));
+  await runOffered(page, /^kaasd quota set .*<img/);
   await shows(page, "dialog tr", /^produce 1 MiB\/s .* Kafka API/);
   await closeDetail(page);
 }
@@ -159,7 +167,7 @@ export async function mutationQuota(page) {
 export async function podsUnderDefaultQuota(page) {
   await page.fill("#client-search", "checkout-*");
   await shows(page, ROWS, /^checkout-\* ANONYMOUS, 2 client IDs Throttled .* 16 KiB\/s per client/);
-  await shows(page, "#throttled article", /^checkout-\* .* --client-id checkout-7d9f8b6c5-\w+ produce=32KiB .* --client-default produce=32KiB /);
+  await shows(page, "#throttled article", /^checkout-\* .* --client-id-prefix checkout- produce=64KiB .* --client-default produce=32KiB /);
 }
 
 /** The first chart of a new page must contain the broker's samples. */

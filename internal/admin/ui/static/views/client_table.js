@@ -7,10 +7,15 @@ import { h } from "../dom.js";
 import { count, printable } from "../format.js";
 import { add, clientKey, clientSamples } from "../history.js";
 import { clientLink } from "../links.js";
-import { clientLabel, dim, name, owner, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
+import { clientLabel, dim, name, owner, plainRate, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
 
-/** @param {Client["produce"]} traffic */
-function trafficCell({ rate, throttled_share, limit }) {
+/**
+ * @param {Client} client
+ * @param {Direction} direction
+ */
+function trafficCell(client, direction) {
+  const { rate, throttled_share, limit } = client[direction];
+  if (!limit && client.throttled_share > 0) return plainRate(rate, ""); // "no limit" would contradict its status
   const idle = rate === 0 && throttled_share === 0;
   const each = (limit?.per_client && "client") || (limit?.per_broker && "broker") || "";
   return usageBar(rate, idle ? null : limit?.limit, limit?.utilisation, each);
@@ -22,11 +27,12 @@ const trendCell = (key) => sparkline(add(clientSamples(key, "produce", "rate"), 
 /** @param {Client} client */
 function limitCell(client) {
   if (client.rejected?.key) return client.rejected.key;
+  if (client.rejected?.denied) return "ACL";
   const quota = mainQuota(client);
   if (quota !== "produce" && quota !== "fetch") return `${quota} quota`;
   const { limit } = client[quota];
   if (!limit) return dim(client.exempt ? "exempt" : "none");
-  return [limitName(limit), limit.mode === "observe" && small("observe mode")];
+  return [h("p", {}, limitName(limit)), limit.mode === "observe" && small("observe mode")];
 }
 
 /**
@@ -39,8 +45,8 @@ export function clientTable(clients, group) {
     { title: "Client", cell: (c) => [strong(name(clientLabel(c, group))), owner(c)] },
     { title: "Trend", cell: (c) => trendCell(clientKey(c, group)) },
     { title: "Status", cell: stateBadge },
-    { title: "Produce", cell: (c) => trafficCell(c.produce) },
-    { title: "Fetch", cell: (c) => trafficCell(c.fetch) },
+    { title: "Produce", cell: (c) => trafficCell(c, "produce") },
+    { title: "Fetch", cell: (c) => trafficCell(c, "fetch") },
     { title: "Limit", cell: limitCell },
     { title: "Connections", number: true, cell: (c) => count(c.connections) },
     { title: "Details", number: true, cell: (c) => h("a", { href: clientLink(c), "aria-label": `Why: ${printable(c.client_id)}` }, "Why?") },

@@ -1,17 +1,16 @@
 // The first screen: who is rejected or throttled, by which limit, and what would fix it.
 
 /** @import { Direction, Snapshot, Usage } from "../schema.js" */
-import { bootstrapFlag } from "../advice.js";
-import { DIRECTIONS, get, getBottlenecks, ROWS } from "../api.js";
+import { DIRECTIONS, get, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
+import { kafkaCommand } from "../commands.js";
 import { byId, render, valueOf } from "../dom.js";
 import { count, plural, rate } from "../format.js";
 import { record, recordClient, samples } from "../history.js";
-import { moreEntries, rejectedEntries, throttledEntries } from "../problems.js";
-import { command, empty, rowCount, stat } from "../widgets.js";
+import { rejectedEntries, throttledEntries, waitingEntries } from "../problems.js";
+import { empty, rowCount, stat } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
 
-const MAX_ENTRIES = "3";
 const chart = new Chart("client-chart");
 
 /** @param {Usage} usage */
@@ -22,15 +21,29 @@ export function recordUsage({ clients, summary }) {
 
 /** @param {Snapshot} snapshot */
 export async function showClients(snapshot) {
-  await Promise.all([showTable(snapshot), showRejected(snapshot), showThrottled(snapshot)]);
-  showStats(snapshot);
+  const [rejected, throttled, waiting] = await Promise.all([
+    rejectedEntries({}, snapshot),
+    throttledEntries({}, snapshot),
+    waitingEntries({}),
+    showTable(snapshot),
+  ]);
+  byId("rejected-card").hidden = rejected.length === 0;
+  render("rejected", ...rejected);
+  const slowed = [...throttled, ...waiting.entries];
+  const placeholder = empty("No client is throttled", "A throttled client appears here with its limit and how to change it.");
+  render("throttled", ...(slowed.length > 0 ? slowed : [placeholder]));
+  showStats(snapshot, waiting.matched);
   const direction = /** @type {Direction} */ (valueOf("direction"));
   const limit = { label: "Broker total", values: samples(["broker limit", direction]) };
   chart.draw(applicationSeries(snapshot.usage.clients, direction), samples(["clients", direction]), limit);
 }
 
-/** @param {Snapshot} snapshot */
-function showStats({ usage: { summary, window_seconds, brokers }, policy: { broker } }) {
+/**
+ * @param {Snapshot} snapshot
+ * @param {number} waiting applications
+ */
+function showStats({ usage: { summary, window_seconds, brokers }, policy: { broker } }, waiting) {
+  const note = waiting > 0 ? `and ${plural(waiting, "application")} waiting` : `in the last ${window_seconds} s`;
   /** @param {number | null | undefined} limit */
   const outOf = (limit) => (limit ? `of ${rate(limit)}${brokers ? " per broker" : ""}` : "");
   render(
@@ -38,7 +51,7 @@ function showStats({ usage: { summary, window_seconds, brokers }, policy: { brok
     stat("Produce", rate(summary.produce_rate), outOf(broker?.produce.limit)),
     stat("Fetch", rate(summary.fetch_rate), outOf(broker?.fetch.limit)),
     stat("Clients", count(summary.clients), plural(summary.connections, "connection")),
-    stat("Throttled", count(summary.throttled_clients), `in the last ${window_seconds} s`, summary.throttled_clients > 0 ? "warn" : ""),
+    stat("Throttled", count(summary.throttled_clients), note, summary.throttled_clients + waiting > 0 ? "warn" : ""),
   );
 }
 
@@ -55,30 +68,7 @@ async function showTable({ usage, status }) {
   } else if (search) {
     render("client-table", empty("No client matches", "Try fewer words."));
   } else {
-    const example = command(`kaasd perf produce --topic test --rate 1MiB --duration 1m${bootstrapFlag(status)}`);
+    const example = kafkaCommand(["kaasd perf produce --topic test --rate 1MiB --duration 1m"], status);
     render("client-table", empty("No clients yet", "Every client appears here, with or without a quota. To send some traffic:", example));
   }
-}
-
-/** @param {Snapshot} snapshot */
-async function showRejected(snapshot) {
-  const usage = snapshot.usage.summary.rejected_clients > 0 && (await get("usage", { rejected: "true", group: "application", limit: MAX_ENTRIES }));
-  byId("rejected-card").hidden = !usage;
-  if (!usage) return;
-  const more = moreEntries(usage.summary.matched - usage.clients.length, "The Tenants view shows whose they are.");
-  render("rejected", ...rejectedEntries(usage.clients, snapshot), more);
-}
-
-/** @param {Snapshot} snapshot */
-async function showThrottled(snapshot) {
-  if (snapshot.usage.summary.throttled_clients === 0) {
-    render("throttled", empty("No client is throttled", "A throttled client appears here with its limit and how to change it."));
-    return;
-  }
-  const [{ clients, summary }, bottlenecks] = await Promise.all([
-    get("usage", { throttled: "true", sort: "throttle", group: "application", limit: MAX_ENTRIES }),
-    getBottlenecks(snapshot),
-  ]);
-  const more = moreEntries(summary.matched - clients.length, 'Sort the table by "Most throttled" to see them.');
-  render("throttled", ...(await throttledEntries(clients, snapshot, bottlenecks)), more);
 }

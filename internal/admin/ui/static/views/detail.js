@@ -58,9 +58,10 @@ async function adviceList(client, snapshot) {
   const last = client.last_throttled_at;
   const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
+  if (client.rejected && client.throttled_share + client.produce.rate + client.fetch.rate === 0) quotas.clear();
   const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status, bottlenecks)));
   if (client.waiting) advice.unshift([explainWait(client.waiting)]);
-  if (client.rejected) advice.unshift(explainRejection(client, snapshot));
+  if (client.rejected) advice.unshift(await explainRejection(client, snapshot));
   return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
 }
 

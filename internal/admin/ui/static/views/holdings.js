@@ -9,10 +9,13 @@ import { badge, bar, dim, small } from "../widgets.js";
 export const resourceName = ({ resource }) => resource.replaceAll("_", " ");
 
 /** @param {Holding} holding */
+export const hasFairLimit = ({ limit, fair_limit }) => Boolean(fair_limit && (!limit || fair_limit < limit));
+
+/** @param {Holding} holding */
 export function holdingCell(holding) {
   const { unit, used, limit, fair_limit, utilisation, fullest_broker, rejections, rejected_by } = holding;
   const amount = unit === "bytes" ? bytes : count;
-  const fair = fair_limit && (!limit || fair_limit < limit);
+  const fair = hasFairLimit(holding);
   const allowed = fair ? fair_limit : limit;
   const bound = allowed && `of ${amount(allowed)}${fair ? " fair" : ""}${fullest_broker === undefined ? "" : " per broker"}`;
   return h(

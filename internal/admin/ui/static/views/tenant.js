@@ -1,24 +1,44 @@
 // One tenant: what is wrong, its applications, its limits, what it holds, and its topics and groups.
 
+/** @import { Child } from "../dom.js" */
 /** @import { Client, Snapshot, TenantName } from "../schema.js" */
 /** @import { TenantRow } from "./tenant_row.js" */
-import { DIRECTIONS, get, getBottlenecks, ROWS } from "../api.js";
+import { DIRECTIONS, get, MAX_TENANTS, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
 import { byId, h, render } from "../dom.js";
-import { printable } from "../format.js";
+import { percent, printable } from "../format.js";
 import { record, recordClient, samples, tenantKey } from "../history.js";
 import { route } from "../links.js";
-import { moreEntries, rejectedEntries, throttledEntries } from "../problems.js";
+import { rejectedEntries, throttledEntries, waitingEntries } from "../problems.js";
+import { holdingRemedy } from "../rejections.js";
 import { badge, card, dim, empty, name, rowCount, small } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
 import { tenantGroups } from "./groups.js";
-import { holdingCell, retentionCell } from "./holdings.js";
-import { rateBar, tenantKind, tenantRows, worstState } from "./tenant_row.js";
+import { hasFairLimit, holdingCell, resourceName, retentionCell } from "./holdings.js";
+import { isNearLimit, rateBar, tenantKind, tenantRows, worstState } from "./tenant_row.js";
 import { tenantTopics } from "./topics.js";
 
-const MAX_PROBLEMS = "3";
-const MAX_HOLDERS = "2000"; // a search also finds the names that contain the tenant's
 const charts = { produce: new Chart("tenant-produce"), fetch: new Chart("tenant-fetch") };
+
+/** The key of the tenant that the page describes. */
+let shown = "";
+
+/** Removes what describes another tenant than the address. The data of this one may be late, or never come. */
+export function openTenant() {
+  const { tenant } = route();
+  if (shown === tenantKey(tenant)) return;
+  shown = tenantKey(tenant);
+  showTitle(tenant);
+  showOnly();
+}
+
+/** @param {Child} [content] */
+function showOnly(content) {
+  byId("tenant-charts").hidden = true;
+  render("tenant-summary", content);
+  render("tenant-tables");
+  render("tenant-names");
+}
 
 /** @param {Snapshot} snapshot */
 export async function showTenant(snapshot) {
@@ -29,22 +49,21 @@ export async function showTenant(snapshot) {
   const [total, applications, { tenants }, problems, topics, groups] = await Promise.all([
     get("usage", { ...members, group: "tenant" }),
     get("usage", { ...members, group: "application", limit: ROWS }),
-    get("tenants", { search: tenant.pool ?? tenant.user ?? "", limit: MAX_HOLDERS }),
+    get("tenants", { search: tenant.pool ?? tenant.user ?? "", limit: MAX_TENANTS }),
     problemCards(members, snapshot),
     get("topics", owned),
     get("groups", owned),
   ]);
+  if (shown !== tenantKey(tenant)) return;
   const row = tenantRows(total.clients, tenants, snapshot.policy).find((r) => tenantKey(r) === tenantKey(tenant));
   showTitle(tenant, row);
-  byId("tenant-charts").hidden = !row;
   if (!row) {
-    render("tenant-summary", h("div", { class: "card" }, empty("No such tenant", "It may have been deleted, or have had no traffic.")));
-    render("tenant-tables");
-    render("tenant-names");
+    showOnly(h("div", { class: "card" }, empty("No such tenant", "It may have been deleted, or have had no traffic.")));
     return;
   }
+  byId("tenant-charts").hidden = false;
   const { clients, summary } = applications;
-  render("tenant-summary", ...problems, card("Limits and use", limitGrid(row)));
+  render("tenant-summary", ...problems, holdingCard(row, snapshot), card("Limits and use", limitGrid(row)));
   const list = clients.length > 0 ? clientTable(clients, "application") : empty("No applications", "No client of this tenant has connected recently.");
   render("tenant-tables", card(`Applications (${rowCount(clients.length, summary.matched)})`, list));
   render("tenant-names", tenantTopics(topics), tenantGroups(groups));
@@ -71,19 +90,33 @@ function showTitle({ pool, user = "" }, row) {
  * @param {Snapshot} snapshot
  */
 async function problemCards(members, snapshot) {
-  const query = { ...members, group: "application", limit: MAX_PROBLEMS };
-  const [rejected, throttled, bottlenecks] = await Promise.all([
-    get("usage", { ...query, rejected: "true" }),
-    get("usage", { ...query, throttled: "true", sort: "throttle" }),
-    getBottlenecks(snapshot),
+  const [rejected, throttled, waiting] = await Promise.all([
+    rejectedEntries(members, snapshot),
+    throttledEntries(members, snapshot),
+    waitingEntries(members),
   ]);
-  /** @type {(title: string, matched: number, entries: Element[]) => Element | false} */
-  const section = (title, matched, entries) =>
-    entries.length > 0 && card(title, h("div", { class: "entries" }, ...entries, moreEntries(matched - entries.length, "See the applications below.")));
-  return [
-    section("Rejected now", rejected.summary.matched, rejectedEntries(rejected.clients, snapshot)),
-    section("Throttled now", throttled.summary.matched, await throttledEntries(throttled.clients, snapshot, bottlenecks)),
-  ];
+  return [entryCard("Rejected now", rejected), entryCard("Throttled or waiting now", [...throttled, ...waiting.entries])];
+}
+
+/**
+ * @param {string} title
+ * @param {Child[]} entries
+ */
+const entryCard = (title, entries) => entries.length > 0 && card(title, h("div", { class: "entries" }, ...entries));
+
+/**
+ * Gives the remedy for what a tenant holds, also if its clients have given up and none is rejected.
+ * @param {TenantRow} row
+ * @param {Snapshot} snapshot
+ */
+function holdingCard({ pool = "", held, usage }, snapshot) {
+  const explained = usage?.rejected?.key && usage.rejected.resource;
+  const entries = held.filter((holding) => isNearLimit(holding) && holding.resource !== explained).map((holding) => {
+    const limit = hasFairLimit(holding) ? undefined : holding.limit;
+    const cause = h("p", {}, `It holds ${percent(holding.utilisation)} of its ${limit ? "" : "fair "}limit on ${resourceName(holding)}.`);
+    return h("div", { class: "advice" }, cause, ...holdingRemedy(pool, { ...holding, limit }, snapshot));
+  });
+  return entryCard("At or near a limit", entries);
 }
 
 /** @param {TenantRow} row */

@@ -5,11 +5,14 @@
 import { limitName, mainQuota } from "../advice.js";
 import { percent, rate } from "../format.js";
 import { tenantKey } from "../history.js";
-import { NEAR_LIMIT, sharedBar, usageBar, waitCause } from "../widgets.js";
+import { NEAR_LIMIT, plainRate, sharedBar, usageBar, waitCause } from "../widgets.js";
 import { resourceName } from "./holdings.js";
 
 /** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share, retention?: TotalRetention}} TenantRow */
 /** @typedef {{rank: number, text: string, tone: Tone, cause?: string}} State a higher rank is worse */
+
+/** From this part of a limit on bytes, the next batch may not fit, and both numbers can look the same. */
+const FULL_BYTES = 0.97;
 
 /** The resources whose idle entries are evicted at the limit, so that a full one does no harm. */
 const EVICTED = new Set(["fetch_sessions", "fetch_session_bytes", "transactional_ids", "transactional_id_bytes", "producers"]);
@@ -43,6 +46,7 @@ export function tenantRows(usage, holders, policy) {
 /** @param {TenantRow} tenant */
 export function tenantKind({ pool, user, usage, config }) {
   if (user === "_unowned") return "what no tenant owns";
+  if (user === "_unknown") return "logins without a known user";
   if (!pool) return usage ? "user in no pool" : "data of a user without clients";
   const stored = config?.namespace ? "stored tenant with a namespace" : "stored tenant";
   return `${config?.stored ? stored : "pool of the policy file"}${config?.mode === "observe" ? ", observe mode" : ""}`;
@@ -60,6 +64,21 @@ export function fullest({ held }) {
   return relevant.toSorted((a, b) => rank(b) - rank(a)).at(0);
 }
 
+/** @param {Holding} holding */
+export const isNearLimit = ({ resource, utilisation }) => utilisation >= NEAR_LIMIT && !EVICTED.has(resource);
+
+/** @param {Holding} holding */
+export const isFull = (holding) => isNearLimit(holding) && holding.utilisation >= (holding.unit === "bytes" ? FULL_BYTES : 1);
+
+/**
+ * Returns the highest used part of a limit on its rates or on what it holds.
+ * @param {TenantRow} tenant
+ */
+export function highestUse({ usage, held }) {
+  const rates = [usage?.produce, usage?.fetch].map((traffic) => (traffic?.rate ? (traffic.limit?.utilisation ?? 0) : 0));
+  return Math.max(...rates, ...held.filter((h) => !EVICTED.has(h.resource)).map((h) => h.utilisation));
+}
+
 /** @param {Client} usage */
 function throttleCause(usage) {
   const quota = mainQuota(usage);
@@ -75,15 +94,18 @@ function throttleCause(usage) {
 export function worstState(tenant) {
   const { usage } = tenant;
   const holding = fullest(tenant);
-  if (holding?.rejected_by) return { rank: 5, text: "Rejected", tone: "bad", cause: resourceName(holding) };
-  if (usage?.rejected) return { rank: 5, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
+  if (holding?.rejected_by) return { rank: 6, text: "Rejected", tone: "bad", cause: resourceName(holding) };
+  if (usage?.rejected) return { rank: 6, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
+  if (holding && isFull(holding) && tenant.config?.mode !== "observe") {
+    return { rank: 5, text: "Full", tone: "bad", cause: resourceName(holding) };
+  }
   if (usage?.waiting && usage.waiting.share > usage.throttled_share) {
     return { rank: 4, text: `Waiting ${percent(usage.waiting.share)}`, tone: "warn", cause: `for ${waitCause(usage.waiting)}` };
   }
   if (usage && usage.throttled_share > 0) {
     return { rank: 4, text: `Throttled ${percent(usage.throttled_share)}`, tone: "warn", cause: throttleCause(usage) };
   }
-  if (holding && holding.utilisation >= NEAR_LIMIT && !EVICTED.has(holding.resource)) {
+  if (holding && isNearLimit(holding)) {
     return { rank: 3, text: "Near limit", tone: "warn", cause: resourceName(holding) };
   }
   const excess = usage ? usage.produce.observed_excess_rate + usage.fetch.observed_excess_rate : 0;
@@ -108,5 +130,8 @@ export function rateBar({ pool, usage, config, share }, direction) {
   if (traffic && coversUser && quota.limit < (tightest?.limit ?? Infinity)) {
     return usageBar(traffic.rate, quota.limit, quota.utilisation, quota.per_broker ? "broker" : "");
   }
-  return tightest ? sharedBar(tightest) : usageBar(traffic?.rate ?? 0, null);
+  if (tightest) return sharedBar(tightest);
+  // A limit on a part of the tenant, or on its request time, can throttle it too.
+  if (traffic && quota) return plainRate(traffic.rate, `${quota.scope === "topic" ? "topic rule" : "a quota"} of ${rate(quota.limit)}`);
+  return plainRate(traffic?.rate ?? 0, usage?.throttled_share ? "" : "no limit");
 }

@@ -1,23 +1,32 @@
-// One row per tenant, worst state first, and the limits and budgets that all tenants share.
+// One row per tenant, and the limits and budgets that all tenants share.
 
-/** @import { Holding, Policy, Rule, Snapshot } from "../schema.js" */
+/** @import { Holding, Policy, Rule, Snapshot, Status } from "../schema.js" */
 /** @import { Column } from "../widgets.js" */
 /** @import { TenantRow } from "./tenant_row.js" */
-import { DIRECTIONS, get, ROWS } from "../api.js";
+import { DIRECTIONS, get, MAX_TENANTS, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
+import { httpCommand } from "../commands.js";
 import { h, render, valueOf } from "../dom.js";
 import { count } from "../format.js";
 import { add, record, samples, tenantKey } from "../history.js";
 import { tenantLink } from "../links.js";
-import { badge, card, command, dim, empty, name, rowCount, sharedBar, small, sparkline, stateBadge, strong, table } from "../widgets.js";
+import { badge, card, dim, empty, name, rowCount, sharedBar, small, sparkline, stateBadge, strong, table } from "../widgets.js";
 import { holdingCell, holdingGrid, retentionCell } from "./holdings.js";
-import { fullest, rateBar, tenantKind, tenantRows, totalRate, worstState } from "./tenant_row.js";
+import { fullest, highestUse, rateBar, tenantKind, tenantRows, totalRate, worstState } from "./tenant_row.js";
 
-const MAX_TENANTS = "2000"; // that the rows are chosen from
 const charts = { produce: new Chart("tenants-produce"), fetch: new Chart("tenants-fetch") };
 
 /** @param {TenantRow} tenant */
 const nameOf = ({ pool, user = "" }) => pool ?? user;
+
+/** @type {Record<string, (tenant: TenantRow) => number>} The sort keys. Higher values come first. */
+const RANKS = {
+  state: (t) => worstState(t).rank,
+  rate: totalRate,
+  throttle: (t) => t.usage?.throttled_share ?? 0,
+  use: highestUse,
+  name: () => 0,
+};
 
 /** @type {Column<TenantRow>[]} */
 const tenantColumns = [
@@ -66,7 +75,7 @@ export function recordTenants({ policy, byTenant }) {
 }
 
 /** @param {Snapshot} snapshot */
-export async function showTenants({ policy, byTenant }) {
+export async function showTenants({ policy, byTenant, status }) {
   const search = valueOf("tenant-search");
   const [usage, { tenants, budgets, total_retention }] = await Promise.all([
     get("usage", { group: "tenant", sort: "throttle", limit: MAX_TENANTS }),
@@ -74,14 +83,14 @@ export async function showTenants({ policy, byTenant }) {
   ]);
   const words = search.toLowerCase().split(/\s+/);
   const rows = tenantRows(usage.clients, tenants, policy).filter((t) => words.every((word) => nameOf(t).toLowerCase().includes(word)));
-  const shown = worst(rows);
+  const shown = firstRows(rows, valueOf("tenant-sort"));
   const placeholder = search
     ? empty("No tenant matches", "Try fewer words.")
     : empty("No tenants yet", "A tenant appears when it is created or a user connects.");
   render("tenant-count", rowCount(shown.length, rows.length));
   render("tenant-table", shown.length > 0 ? table(shown, tenantColumns, tenantKey) : placeholder);
   const retention = total_retention && card("Kept by the broker", h("div", { class: "holdings" }, retentionCell(total_retention)));
-  render("shared-limits", ...sharedCards(policy, budgets), retention);
+  render("shared-limits", ...sharedCards(policy, budgets, status), retention);
 
   for (const direction of DIRECTIONS) {
     const series = byTenant.clients.map((t) => ({ label: t.pool ?? `user ${t.user}`, values: samples(["tenant", direction, tenantKey(t)]) }));
@@ -90,30 +99,30 @@ export async function showTenants({ policy, byTenant }) {
 }
 
 /**
- * Returns the worst and busiest tenants. Those in one state are ordered by name, so that rows stay in place.
+ * Returns the highest-ranking and busiest tenants. Those of one rank are ordered by name, so that rows stay in place.
  * @param {TenantRow[]} rows
+ * @param {string} sort
  */
-function worst(rows) {
-  return rows
-    .map((row) => ({ row, rank: worstState(row).rank }))
-    .sort((a, b) => b.rank - a.rank || totalRate(b.row) - totalRate(a.row))
-    .slice(0, Number(ROWS))
-    .sort((a, b) => b.rank - a.rank || nameOf(a.row).localeCompare(nameOf(b.row)))
-    .map(({ row }) => row);
+function firstRows(rows, sort) {
+  const ranked = rows.map((row) => ({ row, rank: RANKS[sort](row) }));
+  const chosen = sort === "name" ? ranked : ranked.sort((a, b) => b.rank - a.rank || totalRate(b.row) - totalRate(a.row)).slice(0, Number(ROWS));
+  chosen.sort((a, b) => b.rank - a.rank || nameOf(a.row).localeCompare(nameOf(b.row)));
+  return chosen.slice(0, Number(ROWS)).map(({ row }) => row);
 }
 
 /**
  * @param {Policy} policy
  * @param {Holding[]} budgets
+ * @param {Status} status
  */
-function sharedCards({ broker, pools, topics }, budgets) {
+function sharedCards({ broker, pools, topics }, budgets, status) {
   const rules = topics.toSorted((a, b) => b.produce.rate + b.fetch.rate - a.produce.rate - a.fetch.rate).slice(0, Number(ROWS));
   const unlimited = !broker && pools.length === 0 && topics.length === 0;
   const advice = 'Give a team its limits with "kaasd tenant create", or draft a policy file from the measured usage:';
   return [
     broker && card("Broker total", table([{ ...broker, name: "All tenants" }], ruleColumns)),
     rules.length > 0 && card(`Topic rules (${rowCount(rules.length, topics.length)})`, table(rules, ruleColumns)),
-    unlimited && card("Shared limits", empty("No shared limits", advice, command("kaasd quota suggest"))),
+    unlimited && card("Shared limits", empty("No shared limits", advice, httpCommand("kaasd quota suggest", status))),
     budgets.length > 0 && card("Held by all tenants", holdingGrid(budgets)),
   ];
 }
