@@ -202,7 +202,8 @@ func TestStatusDocument(t *testing.T) {
 		`"listeners":[{"name":"PLAINTEXT","protocol":"PLAINTEXT","address":"127.0.0.1:9092","advertised":"localhost:9092"}],` +
 		`"data":{"dir":"./kaasd-data","size_bytes":42},` +
 		`"credentials":{"file":"c.json","resolved":"","sha256":"","users":2,"last_good":"2026-11-30T12:00:00Z","last_try":null,"error":""},` +
-		`"counts":{"connections":3,"topics":1,"partitions":8,"quotas":2,"inactive_quotas":0,"offline_logs":0}}` + "\n"
+		`"counts":{"connections":3,"topics":1,"partitions":8,"quotas":2,"inactive_quotas":0,"offline_logs":0},` +
+		`"anonymous_admin":false}` + "\n"
 	if diff := cmp.Diff(want, body(t, doRequest(t, Options{}, fakeDeps(), "GET", "/v1/status"))); diff != "" {
 		t.Errorf("/v1/status (-want +got):\n%s", diff)
 	}

@@ -13,13 +13,15 @@ import (
 func TestProblemsComeBeforeTheTables(t *testing.T) {
 	const command = "kaasd quota set --user shop --client-id-prefix checkout- produce=8MiB"
 	v := newView()
-	v.last.rejected.Clients = []report.ClientUsage{{User: "logs", Application: "a\x1b[2J", Rejected: &usage.Rejection{Message: "full"}}}
+	rejection := &usage.Rejection{Message: "denied", Denied: &usage.Permission{Commands: []string{"kaasd acl add"}}}
+	v.last.rejected.Clients = []report.ClientUsage{{User: "logs", Application: "a\x1b[2J", Rejected: rejection}}
 	v.last.bottlenecks.Bottlenecks = []report.Bottleneck{{
 		Limit:    report.AppliedLimit{Quota: "produce", Scope: report.ScopePool, Name: "shop", Limit: 20 << 20, Source: report.SourceOverride},
 		Heaviest: report.Heaviest{User: "shop", Application: "checkout-*", Share: 0.95, Command: command},
 	}}
 	want := []string{
-		`a\x1b[2J of logs is rejected: full`,
+		`a\x1b[2J of logs is rejected: denied`,
+		"  kaasd acl add",
 		"checkout-* of shop uses 95% of the produce limit of tenant shop (20.0 MiB/s). To limit it:",
 		"  " + command,
 		"",

@@ -52,6 +52,30 @@ func TestOfferedCommandsWork(t *testing.T) {
 	}
 }
 
+// With the default settings, each broker has its own overrides, and only admin may set them.
+func TestOfferedOverrideReachesAllBrokers(t *testing.T) {
+	t.Parallel()
+	users := strings.Replace(fileUser, "[", `[{"username": "admin", "authType": "plain", "plainPassword": "test-secret"},`, 1)
+	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--cluster-shards=2", "--sasl-enabled-mechanisms=PLAIN",
+		"--credentials-file", writeFile(t, t.TempDir(), "credentials.json", users))
+	for range 2 {
+		n := c.AddNode()
+		n.LoginAddress = n.Address
+		n.Flags = append(n.Flags, "--listeners=SASL_PLAINTEXT://"+n.Address)
+	}
+	must(t, c.Start())
+	b := c.Node(1).Broker
+	s := &site{b, openBrowser(t, b, "commands.mjs", "http://"+b.HTTP+"/ui/"), t}
+	writeFile(t, s.dir, "admin.properties",
+		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=test-secret\n")
+	s.throttle("quotaFromFile", "etl", "orders", "loader")
+	for _, n := range c.Nodes {
+		if got := n.Metrics(t)[`kaasd_quota_configs{source="override"}`]; got != 1 {
+			t.Errorf("broker %d: got %v overrides, want 1", n.ID, got)
+		}
+	}
+}
+
 // kaasd runs a command as the operator. Spaces separate its arguments.
 func (s *site) kaasd(line string) {
 	s.t.Helper()

@@ -25,8 +25,8 @@ func TestUIOfStoredTenants(t *testing.T) {
 		user, clientID string
 		size           int
 	}{
-		{"shop", "checkout-7d9f8b6c5-x2k4p", 64 << 10},
-		{"shop", "checkout-7d9f8b6c5-b7zqw", 64 << 10},
+		{"shop", "checkout-7d9f8b6c5-x2k4p", 192 << 10},
+		{"shop", "checkout-7d9f8b6c5-b7zqw", 192 << 10},
 		{"shop", "cart", 2 << 10},
 		{"logs", "log-shipper", 16 << 10},
 		{"billing", "invoices", 12 << 10},
@@ -43,13 +43,15 @@ func TestUIOfStoredTenants(t *testing.T) {
 	browser := openBrowser(t, b, "tenants.mjs", "http://"+b.HTTP+"/ui/")
 	browser.check(t, "rejectedFirst", "sharedAdviceOnce", "worstStateFirst", "namesWithTheirTenant", "noisyApplication", "narrowTenant")
 
-	top, err := harness.Command(b.Binary, "quota", "top", "--once", "--http", "http://"+b.HTTP).Output()
-	must(t, err)
-	for _, want := range []string{"log-shipper of logs is rejected", "kaasd quota set --user shop --client-id-prefix checkout- produce="} {
-		if !strings.Contains(string(top), want) {
-			t.Errorf("quota top lacks %q:\n%s", want, top)
+	harness.Eventually(t, func() error {
+		top := harness.Run(t, harness.Command(b.Binary, "quota", "top", "--once", "--http", "http://"+b.HTTP))
+		for _, want := range []string{"log-shipper of logs is rejected", "kaasd quota set --user shop --client-id-prefix checkout- produce="} {
+			if !strings.Contains(top, want) {
+				return fmt.Errorf("quota top lacks %q:\n%s", want, top)
+			}
 		}
-	}
+		return nil
+	})
 	browser.check(t, "commandsWork")
 
 	member := newClient(t, secure, "site", kgo.SASL(plain.Auth{User: "web", Pass: "test-secret"}.AsMechanism()), kgo.ConsumeTopics("events"))

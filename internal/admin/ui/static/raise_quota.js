@@ -109,7 +109,7 @@ export async function raiseQuota(row, quota, setting, status) {
   const ways = [];
   if (settings.length > 0) ways.push([`To double it${printable(target)}:`, quotaCommand(quota, settings, status)]);
   if (entity.user_default || entity.client_default) {
-    ways.push(["To double the default for everyone:", quotaCommand(quota, [{ entity, limit: 2 * limit }], status)]);
+    ways.push(["To double the default:", quotaCommand(quota, [{ entity, limit: 2 * limit }], status)]);
   }
   const steps = ways.map(([lead, command]) => h("div", { class: "step" }, hint(lead), command));
   if (source === "override") return steps;

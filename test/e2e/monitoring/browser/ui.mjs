@@ -161,7 +161,8 @@ export async function staleFiles(page) {
 }
 
 export async function mutationQuota(page) {
-  await shows(page, "#throttled article", /^deployer .* mutation quota is 0.01\/s.* --user ANONYMOUS --client-id deployer mutation=0.02 /);
+  await shows(page, "#throttled article", /^deployer .* mutation quota is 0.01\/s/);
+  await runOffered(page, /^kaasd quota set --client-id deployer mutation=0.02 /);
 }
 
 export async function podsUnderDefaultQuota(page) {
