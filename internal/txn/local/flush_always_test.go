@@ -168,3 +168,42 @@ func TestMarkersThatAwaitTheirSync(t *testing.T) {
 		t.Errorf("got the last stable offset %d, want 1, where the other transaction begins", got)
 	}
 }
+
+// markerSpy is a store whose logs report their markers.
+type markerSpy struct {
+	storage.Store
+	report func(storage.Marker)
+}
+
+type spiedLog struct {
+	storage.Log
+	report func(storage.Marker)
+}
+
+func (s markerSpy) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config) (storage.Log, error) {
+	log, err := s.Store.Open(tp, id, c)
+	return spiedLog{log, s.report}, err
+}
+
+func (l spiedLog) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
+	l.report(m)
+	return l.Log.AppendMarker(m, now)
+}
+
+// Otherwise a producer's commit would return before readers can see its records.
+func TestMarkerWithoutAWaitIsDecided(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		var got []bool
+		spy := markerSpy{n.stored, func(m storage.Marker) { got = append(got, m.Decided) }}
+		n.Partitions = partition.Open(spy, n.meta, nil, zap.NewNop(), prometheus.NewRegistry())
+		want := []bool{false, true}
+		for _, noWait := range want {
+			d := txn.Decision{Producer: n.producer, Commit: true, Targets: []txn.Target{{Participant: participants[0]}}, NoWait: noWait}
+			n.want(n.WriteMarkers(t.Context(), d, 0), kafka.NoError)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got Decided %v, want %v", got, want)
+		}
+	})
+}
