@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"cmp"
+	"context"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
@@ -39,7 +40,7 @@ func (c *call) describeConsumerGroup(name string) (out message.ConsumerGroupDesc
 		return out, err
 	}
 	var d consumer.Description
-	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeConsumer(c.ctx, c.now, name) })
+	c.awaitGroup(func(ctx context.Context) { d, err = c.h.Groups.For(name).DescribeConsumer(ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}

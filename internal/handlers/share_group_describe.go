@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"cmp"
+	"context"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
@@ -37,7 +38,7 @@ func (c *call) describeShareGroup(name string) (out message.ShareGroupDescribeGr
 		return out, err
 	}
 	var d share.Description
-	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeShare(c.ctx, c.now, name) })
+	c.awaitGroup(func(ctx context.Context) { d, err = c.h.Groups.For(name).DescribeShare(ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"kaasd/internal/codec/message"
@@ -46,7 +47,7 @@ func (c *call) describeStreamsGroup(name string, withGraph bool) (out message.St
 		return out, err
 	}
 	var d streams.Description
-	c.awaitCommit(func() { d, err = c.h.Groups.For(name).DescribeStreams(c.ctx, c.now, name) })
+	c.awaitGroup(func(ctx context.Context) { d, err = c.h.Groups.For(name).DescribeStreams(ctx, c.now, name) })
 	if err != nil {
 		return out, err
 	}
