@@ -25,8 +25,10 @@ const (
 	maxRoundBytes = 512 << 10
 
 	// commitDelay is how long a commit stays queued if no one waits for any. The other partitions of its
-	// request thus get into the same group.
-	commitDelay = time.Millisecond
+	// request thus get into the same group. On a slow disk it stays for half a group's time, up to maxCommitDelay,
+	// so that a transaction's marker shares a flush with the next transaction's records.
+	commitDelay    = time.Millisecond
+	maxCommitDelay = 10 * time.Millisecond
 
 	// A waiter writes its group itself while groups take less than maxInlineTime. That saves two changes
 	// of goroutine, which matter only on such a disk. The waiter cannot be canceled meanwhile.
@@ -37,8 +39,8 @@ const (
 // waits for more logs.
 type groupCommit struct {
 	store    *Store
-	wal      *wal.Writer // nil if there is none
-	isFast   atomic.Bool // see maxInlineTime
+	wal      *wal.Writer  // nil if there is none
+	took     atomic.Int64 // the time of the last group, or 0
 	tails    tails
 	warnings limit.LogLimiter
 
@@ -102,11 +104,12 @@ func (g *groupCommit) enqueue(l *Log, writer turns.Tenant) {
 		return
 	}
 	g.delaying = true
+	delay := min(max(time.Duration(g.took.Load())/2, commitDelay), maxCommitDelay)
 	if g.delay == nil {
-		g.delay = time.AfterFunc(commitDelay, g.endDelay)
+		g.delay = time.AfterFunc(delay, g.endDelay)
 		return
 	}
-	g.delay.Reset(commitDelay)
+	g.delay.Reset(delay)
 }
 
 func (g *groupCommit) endDelay() {
@@ -126,7 +129,8 @@ func (g *groupCommit) start(inline bool) {
 	if !started {
 		return
 	}
-	if inline && g.isFast.Load() && !g.writeGroup() {
+	took := time.Duration(g.took.Load())
+	if inline && took > 0 && took < maxInlineTime && !g.writeGroup() {
 		return
 	}
 	go func() {
@@ -260,7 +264,7 @@ func (g *groupCommit) commit() {
 	s, start := g.store, time.Now()
 	err := g.wal.Commit(&g.group)
 	took := time.Since(start)
-	g.isFast.Store(took < maxInlineTime)
+	g.took.Store(max(int64(took), 1))
 	s.releaseIfShort()
 	if err != nil {
 		g.warn(err)

@@ -205,6 +205,26 @@ func TestBatchIsVisibleOnlyOnceItIsDurable(t *testing.T) {
 	})
 }
 
+func TestUnawaitedCommitSharesTheNextFlushOfASlowDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const flush = 10 * time.Millisecond
+		fsys := &hookFS{FS: vfs.Memory()}
+		s := openStore(t, testOptions(fsys, "/data"))
+		defer stop(t, s)
+		logs := openSynced(t, s, 1, alwaysConfig())
+		fsys.set(slowSyncs(flush))
+		commitAll(t, logs, "the disk is slow")
+		synctest.Wait()
+		appendBatch(t, logs[0], batch(1, 0, "a marker"))
+		time.Sleep(3 * commitDelay)
+		start := time.Now()
+		commitAll(t, logs, "the next transaction")
+		if took := time.Since(start); took != flush {
+			t.Errorf("the commit took %v, want one flush of %v", took, flush)
+		}
+	})
+}
+
 // The running commit does not cover a batch that was appended under another flush mode.
 func TestFlusherLeavesNoBatchToAnEndingCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
