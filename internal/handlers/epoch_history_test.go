@@ -54,7 +54,7 @@ func TestUnreadableLogHasNoOffsets(t *testing.T) {
 	first := newFixture(t, onDisk(fs))
 	first.connect(plainListener).produce(13, "", first.topic("orders", 1).ID, batch("a"))
 	first.stop()
-	for _, name := range []string{"/data/checkpoint", "/data/orders-0/log-start-offset-checkpoint"} {
+	for _, name := range []string{"/data/checkpoint", "/data/orders-0/partition.metadata"} {
 		if err := vfs.WriteFile(fs, name, []byte("garbage")); err != nil {
 			t.Fatal(err)
 		}

@@ -269,6 +269,7 @@ func TestStalledDiskLeavesPipelineMemoryForLightClients(t *testing.T) {
 			c.Close()
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if m := r.pipelined; m.free != budget || len(m.tenants) != 0 {
 			t.Errorf("afterwards: got %d bytes free and %d tenants, want %d and 0", m.free, len(m.tenants), budget)
 		}

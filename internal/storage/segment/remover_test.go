@@ -103,7 +103,7 @@ func fourSegments(t *testing.T, s *Store, tp kafka.TopicPartition) *Log {
 		appendBatch(t, l, batch(1, 0, strings.Repeat("x", minPacedBytes/2)))
 	}
 	syncFiles(t, l)
-	s.work.Wait()
+	synctest.Wait() // for the early writes
 	return l.(*Log)
 }
 
@@ -260,21 +260,23 @@ func TestRemovalsStopAtShutdownAndResume(t *testing.T) {
 }
 
 func TestSegmentsGoAtOnceIfTheyCannotMove(t *testing.T) {
-	c := vfs.NewCrash("/data")
-	s := openStore(t, testOptions(c, "/data"))
-	defer stop(t, s)
-	l := fourSegments(t, s, orders)
-	c.Fail(func(call string) error {
-		if strings.HasPrefix(call, "mkdir ") {
-			return vfs.ErrFull
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		s := openStore(t, testOptions(c, "/data"))
+		defer stop(t, s)
+		l := fourSegments(t, s, orders)
+		c.Fail(func(call string) error {
+			if strings.HasPrefix(call, "mkdir ") {
+				return vfs.ErrFull
+			}
+			return nil
+		})
+		_, err := l.DeleteRecords(t.Context(), 3)
+		must(t, err)
+		if got := filesWithSuffix(t, c, logSuffix); len(got) != 1 {
+			t.Errorf("got the segments %v, want only the last", got)
 		}
-		return nil
 	})
-	_, err := l.DeleteRecords(t.Context(), 3)
-	must(t, err)
-	if got := filesWithSuffix(t, c, logSuffix); len(got) != 1 {
-		t.Errorf("got the segments %v, want only the last", got)
-	}
 }
 
 func TestCrashAtEveryCallOfAPacedRemoval(t *testing.T) {
