@@ -196,6 +196,7 @@ func (r *recording) evaluateInVictoriaMetrics(rules ruleFile, checks []check) {
 	t := r.t
 	v := &victoriaMetrics{t: t, address: harness.FreeAddress(), start: time.Now().UTC().Add(-12 * time.Hour).Truncate(time.Hour)}
 	server, err := harness.Start(harness.Command("victoria-metrics", "-httpListenAddr", v.address, "-storageDataPath", t.TempDir(),
+		"-search.setLookbackToStep", // the import has no markers for series that end, so a last sample would count twice
 		"-search.disableCache", "-memory.allowedBytes=64MiB", "-loggerLevel=WARN"))
 	harness.Must(t, err)
 	defer server.Kill()

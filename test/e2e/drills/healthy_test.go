@@ -42,7 +42,7 @@ func TestHealthyDayRaisesNothing(t *testing.T) {
 
 		d.kaasd("quota set --user " + member + " --client-id job produce=8KiB")
 		stop := d.keepWriting("job", 100_000)
-		d.hold(1, above(0, "kaasd_quota_muted_connections").present)
+		d.hold(1, above(0.5, "kaasd_team_application_throttled_ratio").present)
 		stop()
 		d.kaasd("quota unset --user " + member + " --client-id job produce")
 		busy = busy.and(above(0, "kaasd_team_application_throttled_ratio"))
