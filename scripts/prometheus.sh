@@ -20,6 +20,7 @@ check "/metrics of the user model passes the linter" lint
 has "the user model decides by users" "$(cat "$work/metrics")" '^kaasd_quota_checks_total\{level="user",outcome="throttled",quota="produce"\} [1-9]'
 
 # The kafka model, with a quota of each kind at work.
+loadgen || fail "the load generator does not build" # first, because some series cover only the last minute
 data=$work/kafka-model
 start_broker --quota-model kafka --quota-window-num 2
 set_quota() { "$kaasd" quota set --bootstrap-server "$plain" "$@" >/dev/null || fail "kaasd quota set $*"; }
@@ -28,7 +29,6 @@ set_quota --user ANONYMOUS --client-default mutation=1/s
 set_quota --ip 127.0.0.9 connection=1/s
 lines -t scraped -X client.id=pipes
 timeout 30 kcat -b "$plain" -C -t scraped -p 0 -o beginning -e -q -X client.id=pipes >/dev/null
-loadgen || fail "the load generator does not build"
 "$work/loadgen" --address "$plain" --mode connect --connections 4 --duration 100ms --from 127.0.0.9 >/dev/null 2>&1 # more than may come
 "$work/loadgen" --address "$plain" --mode mutate --partitions 20 --duration 2s --topic changes >/dev/null 2>&1
 set_quota --user-default request=0.0001%
