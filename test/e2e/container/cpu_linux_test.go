@@ -48,9 +48,23 @@ func gzipFlood(o container.Options) cpuLoad {
 	return cpuLoad{options: o, connections: 64, codec: "gzip"}
 }
 
+// syncsBesideAFlood bounds the quiet tenant's wait for the disk, in multiples of what it has alone. Its record waits for
+// the running group of the write-ahead log and for its own. Both are full, and share the disk with the flood's syncs.
+const syncsBesideAFlood = 8
+
+// quietAlone returns the p90 of the tenant Quiet without a neighbor or a limit, which is mostly the disk's sync.
+func quietAlone(t *testing.T) (p90 time.Duration) {
+	t.Run("alone", func(t *testing.T) { // its end removes the node
+		s := startServer(t, container.Options{}, harness.Binary(t), "plain")
+		p90 = s.measure(t, s.startLoad(t, container.QuietProducer(t))).quiet.Wait(0.9)
+	})
+	return p90
+}
+
 // A machine's other work delays a few requests in any container, so the bounds are on the p90.
 func TestQuietTenantIsNotPausedUnderCPULimit(t *testing.T) {
 	released := harness.Release(t, harness.Releases["0.10.0"])
+	alone := quietAlone(t)
 	for _, load := range limitedLoads {
 		for _, d := range []deployment{"plain", "tls"} {
 			if !soak.On && d != load.short {
@@ -60,8 +74,9 @@ func TestQuietTenantIsNotPausedUnderCPULimit(t *testing.T) {
 				before := load.run(t, "0.10.0", released, d)
 				got := load.run(t, "current", harness.Binary(t), d)
 				// On two cores, the clients may not drive 0.10.0 to a limit of one. It is then not paused either.
-				if got.quiet.Wait(0.9) > max(before.quiet.Wait(0.9)/4, time.Millisecond) {
-					t.Errorf("got %v, want 1 ms, or a quarter of the quiet p90 of 0.10.0: %v", got, before)
+				if got.quiet.Wait(0.9) > max(before.quiet.Wait(0.9)/4, syncsBesideAFlood*alone) {
+					t.Errorf("got %v, want %d times its p90 of %v alone, or a quarter of the quiet p90 of 0.10.0: %v",
+						got, syncsBesideAFlood, alone, before)
 				}
 				// The rates of two runs vary too much for a bound.
 				want := 0.75 * load.options.Cores
@@ -121,10 +136,12 @@ func TestQuietTenantIsServedOnLargeNode(t *testing.T) {
 func TestTenantsShareWhatABusyNeighborLeaves(t *testing.T) {
 	s := startServer(t, container.Options{Processors: manyProcessors}, harness.Binary(t), "plain")
 	stopNeighbor := s.node.StartNeighbor(2048)
-	load := s.startLoad(t, rivals(t)...)
+	// Beside the neighbor, each step of a sync waits for the kernel's scheduler. With fewer connections, the rival
+	// would have all of its requests in those waits, and ask for less than half of the CPU.
+	load := s.startLoad(t, rivals(t, 16)...)
 	crowded := s.measure(t, load)
 	if part := crowded.rivalPart(); part < 0.4 || part > 0.6 {
-		t.Errorf("4 of 68 connections got %.0f%% of the requests, want 40 to 60%%", 100*part)
+		t.Errorf("16 of 80 connections got %.0f%% of the requests, want 40 to 60%%", 100*part)
 	}
 	if denied := s.broker.Metrics(t)["kaasd_cpu_denied_seconds_total"]; denied < 0.5 {
 		t.Errorf("kaasd_cpu_denied_seconds_total is %g after seconds beside a neighbor", denied)
@@ -197,7 +214,7 @@ func BenchmarkCPU(b *testing.B) {
 	for _, server := range servers {
 		b.Run("neighbor/"+server.name, func(b *testing.B) {
 			s := startServer(b, container.Options{Processors: manyProcessors}, server.binary, "plain")
-			load := s.startLoad(b, rivals(b)...)
+			load := s.startLoad(b, rivals(b, 4)...)
 			if s.broker == nil {
 				load.Measure(kafkaWarmUp)
 			}
@@ -211,11 +228,11 @@ func (load cpuLoad) busy(t testing.TB) container.Clients {
 	return container.Clients{ID: container.Busy, Connections: load.connections, Batch: container.Batch(t, load.codec, 200, 0)}
 }
 
-// rivals returns two equally busy tenants, of 64 and of 4 connections.
-func rivals(t testing.TB) []container.Clients {
+// rivals returns two equally busy tenants, of 64 connections and of fewer.
+func rivals(t testing.TB, fewer int) []container.Clients {
 	many := gzipFlood(container.Options{}).busy(t)
 	few := many
-	few.ID, few.Connections = container.Rival, 4
+	few.ID, few.Connections = container.Rival, fewer
 	return []container.Clients{many, few}
 }
 
