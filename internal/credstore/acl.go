@@ -202,5 +202,6 @@ func collectACLs(users map[string]*User) []kafka.ACL {
 // isMisplacedACL reports whether an unknown field was probably meant as ACLs.
 func isMisplacedACL(key string) bool {
 	key = lettersOf(key)
-	return textfile.IsTypo(key, "acls") || key == "authorization"
+	isACLs := textfile.IsTypo(key, "acls") && key != "acks"
+	return isACLs || key == "authorization"
 }

@@ -186,7 +186,9 @@ func (c Change) credentialCount() int {
 // applyCredential sets the authType and its credential, if c has one.
 func (c Change) applyCredential(user *object) {
 	set := func(authType, field string, value json.RawMessage) {
-		user.set("authType", quoted(authType))
+		if !bytes.EqualFold(user.get("authType"), quoted(authType)) {
+			user.set("authType", quoted(authType))
+		}
 		user.set(field, value)
 		user.remove(slices.DeleteFunc([]string{"scram", "tlsCN", "serviceAccount", "plainPassword"}, func(f string) bool { return f == field })...)
 	}

@@ -22,7 +22,9 @@ const (
 )
 
 // FailsValidation reports whether the file must be corrected, even if the broker applies it.
-func (k Kind) FailsValidation() bool { return k == Bad || k == CannotLogIn || k == MistypedName }
+func (k Kind) FailsValidation() bool {
+	return k == Bad || k == CannotLogIn || k == MistypedName || k == Duplicate
+}
 
 // Finding is a problem in a file. It never contains a secret.
 type Finding struct {

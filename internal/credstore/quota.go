@@ -89,7 +89,13 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 func isMisplacedQuota(key string) bool {
 	key = lettersOf(key)
 	isQuotas := textfile.IsTypo(key, "quota") || textfile.IsTypo(key, "quotas")
-	return isQuotas || key == "requestpercentage" || strings.Contains(key, "byterate") || strings.Contains(key, "mutationrate")
+	return isQuotas || key == "produce" || key == "fetch" || namesAQuota(key)
+}
+
+// namesAQuota reports whether a field is named like one of quotaFields.
+func namesAQuota(key string) bool {
+	key = lettersOf(key)
+	return key == "requestpercentage" || strings.Contains(key, "byterate") || strings.Contains(key, "mutationrate")
 }
 
 // lettersOf returns a field's name in lower case, without separators and invisible characters.

@@ -86,7 +86,13 @@ func typeOf(token json.Token) string {
 func (r *reader) skip(token json.Token, field string) {
 	switch token {
 	case json.Delim('{'):
-		r.members(field, func(string) { r.skip(r.next(), field) })
+		r.members(field, func(key string) {
+			if namesAQuota(key) {
+				r.unknownQuota(field + "." + key)
+				return
+			}
+			r.skip(r.next(), field)
+		})
 	case json.Delim('['):
 		for r.more() {
 			r.skip(r.next(), field)
