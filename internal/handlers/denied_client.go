@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -41,12 +42,17 @@ func (c *call) noteDenial(op kafka.Operation, r kafka.Resource, err error) {
 	standard, ok := c.h.Authorizer.(*auth.Standard)
 	rejection.Denied.ByDenyACL = ok && standard.Denies(c.image, c.caller(), op, r)
 	user := c.principal().Name
+	owner := c.image.Tenants().OfName(r.Name)
 	switch {
 	case rejection.Denied.ByDenyACL:
-	case c.names.Contains(r):
-		rejection.Denied.Commands = allowCommands(user, op, r)
+	case c.principal() == kafka.Anonymous:
+		rejection.Denied.Advice = "It sends no login. Give it one, because an ACL for ANONYMOUS would admit everyone."
 	case c.names.Imports(r) && slices.Contains(namespace.ImportOperations, op):
 		rejection.Denied.Commands = allowCommands(user, kafka.OpRead, r) // an import is read-only
+	case r.Type != kafka.ResourceCluster && owner != nil && owner != c.image.Tenants().OfUser(user):
+		rejection.Denied.Advice = "The name belongs to a tenant of which the user is no member. Ask that team before you add an ACL."
+	case c.names.Contains(r):
+		rejection.Denied.Commands = allowCommands(user, op, r)
 	}
 	c.quotas().NoteDenial(rejection)
 }
@@ -96,11 +102,15 @@ func (s *session) noteFailedLogin(user, clientID string, err error) {
 	if user == "" {
 		user = usage.UnknownUser
 	}
+	cause := err.Error()
+	if errors.Is(err, errTooManyFailures) { // waiting, as the client is told, would not repair its password
+		cause = "not checked, because earlier logins from there had a wrong user or password"
+	}
 	s.h.Quotas.Denials().Add(usage.Denial{
 		Key: usage.Key{User: user, ClientID: model.TruncateClientID(clientID)}, Reason: usage.ReasonLogin, Host: s.host,
 		Rejection: usage.Rejection{
 			At: time.Now(), Error: kafka.SASLAuthenticationFailed.String(),
-			Message: rejectionMessage("login from " + s.host + ": " + err.Error()),
+			Message: rejectionMessage("login from " + s.host + ": " + cause),
 		},
 	})
 }

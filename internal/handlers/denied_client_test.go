@@ -133,9 +133,25 @@ func TestDenialInANamespaceHasTheFullName(t *testing.T) {
 	p.send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
 	r.wantDenied("shop.app/tester", permission("shop.app", "WRITE", "TOPIC:shop.orders", "--producer --topic shop.orders"))
 	p.send(kafka.KeyProduce, 9, produceTo("bank.orders", kafka.TopicID{}, 0, 1, batch("a")))
-	r.wantDenied("shop.app/tester", permission("", "WRITE", "TOPIC:bank.orders"))
+	r.wantNoCommand("shop.app/tester", "no member")
 	p.send(kafka.KeyMetadata, 3, lookUpTopic("bank.orders"))
 	r.wantDenied("shop.app/tester", permission("shop.app", "DESCRIBE", "TOPIC:bank.orders", "--operation read --topic bank.orders"))
+}
+
+func (r *fixture) wantNoCommand(client, advice string) {
+	r.t.Helper()
+	if got := r.rejections()[client]; got == nil || got.Denied.Commands != nil || !strings.Contains(got.Denied.Advice, advice) {
+		r.t.Errorf("%s: got %+v, want no command and the advice %q", client, got, advice)
+	}
+}
+
+func TestNoCommandOpensATopicToOtherTeamsOrToEveryone(t *testing.T) {
+	r := newFixture(t, withACLs)
+	r.commit(team("shop", "shop"))
+	r.connectAs("alice").send(kafka.KeyMetadata, 3, lookUpTopic("shop.orders"))
+	r.wantNoCommand("alice/tester", "no member")
+	r.connect(plainListener).send(kafka.KeyMetadata, 3, lookUpTopic("orders"))
+	r.wantNoCommand("ANONYMOUS/tester", "no login")
 }
 
 func (r *fixture) failLogin(clientID, user string) {

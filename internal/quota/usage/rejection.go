@@ -34,6 +34,7 @@ type Permission struct {
 	ByDenyACL bool   `json:"by_deny_acl,omitempty"`
 	// Commands are alternatives that allow it, quoted for a shell. There is none if no ALLOW ACL helps.
 	Commands []string `json:"commands,omitempty"`
+	Advice   string   `json:"advice,omitempty"` // why there is no command, if an ACL would be the wrong remedy
 }
 
 // LastRejection holds a client's latest Rejection. It is safe for concurrent use.

@@ -14,7 +14,7 @@ const MAX_PENDING_SHOWN = 3;
 const UNAPPLIED_REASONS = {
   override: 'An override hides the quota (remove it with "kaasd quota unset --user NAME --all")',
   other_password: "The Kafka API or the broker's settings have another password",
-  cannot_log_in: 'Cannot log in ("kaasd config validate" says why)',
+  cannot_log_in: 'Cannot log in ("kaasd credentials validate FILE" or the log says why)',
   ignored_denial: "A DENY rule has no effect",
 };
 

@@ -42,7 +42,9 @@ export function httpCommand(line, { http_user }) {
  * @param {Status} status
  */
 export function tenantCommand(tenant, key, value, status) {
-  return kafkaCommand([`kaasd tenant set ${shellQuote(tenant)} --${key.replaceAll("_", "-")} ${value}`], status);
+  const set = kafkaCommand([`kaasd tenant set ${shellQuote(tenant)} --${key.replaceAll("_", "-")} ${value}`], status);
+  const file = status.tenants_file?.file;
+  return file ? [hint(`If ${file} declares this tenant, set "${key}" there instead, because a command departs from the file.`), set] : [set];
 }
 
 /**

@@ -115,7 +115,7 @@ export async function raiseQuota(row, quota, setting, status) {
   if (source === "override") return steps;
   const edit =
     source === "base"
-      ? `In ${status.credentials.file}, raise "${CREDENTIALS_FIELDS[quota]}" in the "quotas" of user ${entity.user}.`
+      ? `In ${status.credentials.file}, raise "${CREDENTIALS_FIELDS[quota]}" in the "quotas" of user ${entity.user}. It may have Kafka's name there.`
       : `In ${policyFile(status)}, raise "${quota}" of its entry under "quotas".`;
   const lasts = status.quota_model === "user" ? "until a restart" : 'until "kaasd quota unset"';
   return [h("p", {}, printable(edit)), hint(`A command sets an override, which hides the file ${lasts}.`), ...steps];

@@ -42,7 +42,7 @@ export function holdingRemedy(pool, { resource, unit, used, limit }, { policy, s
   }
   let raised = 2 * limit;
   while (used >= NEAR_LIMIT * raised) raised *= 2; // the limit may have been set below what it holds
-  return [hint(`${free} Or raise the limit:`), tenantCommand(pool, key, unit === "bytes" ? exactBytes(raised) : String(raised), status)];
+  return [hint(`${free} Or raise the limit:`), ...tenantCommand(pool, key, unit === "bytes" ? exactBytes(raised) : String(raised), status)];
 }
 
 /**
@@ -64,7 +64,8 @@ async function limitRemedy({ resource, pool = "", key, limit = 0 }, snapshot) {
  * @param {Permission} permission
  * @param {Snapshot} snapshot
  */
-function permissionRemedy({ operation, resource, by_deny_acl, commands = [] }, { status }) {
+function permissionRemedy({ operation, resource, by_deny_acl, advice, commands = [] }, { status }) {
+  if (advice) return [hint(advice)];
   if (by_deny_acl) return [hint(`A DENY ACL forbids ${operation} on ${resource}. Find it with "kaasd acl list".`)];
   const leads = commands.length > 1 ? ["If it is a producer:", "If it is a consumer:"] : ["To allow it:"];
   const steps = commands.map((line, i) => h("div", { class: "step" }, hint(leads[i]), kafkaCommand([line], status)));
