@@ -212,6 +212,7 @@ func TestObserveCountsExcessAndLeavesNoDebt(t *testing.T) {
 		simulate(t, text, func(s *simulation) {
 			w := s.start("a", 1, 30_000, 10*time.Millisecond)
 			time.Sleep(15 * time.Second)
+			synctest.Wait() // a request at this instant could see half of the change of policy
 			c := s.e.Usage(time.Now(), report.UsageFilter{}).Clients[0]
 			s.within(3, "excess under "+text, c.Produce.ExcessRate+c.Fetch.ExcessRate, 2e6)
 			s.setPolicy(strings.Replace(text, "observe", "enforce", 1))
