@@ -20,7 +20,7 @@ func (w failingWriter) Write([]byte) (int, error) {
 // runWithStdout runs a command in which FILE is a credentials file with the user
 // al, and reports whether the file changed.
 func runWithStdout(t *testing.T, w io.Writer, env []string, command string) (code int, stderr string, changed bool) {
-	const credentials = `{"users":[{"username":"al","authType":"tls"}]}`
+	const credentials = `{"users":[{"username":"al","authType":"tls","tlsCN":"al"}]}`
 	file := writeFile(t, credentials)
 	var errs strings.Builder
 	code = Run(t.Context(), withFile(command, file), Options{Stdout: w, Stderr: &errs, Env: env})
