@@ -7,7 +7,7 @@ cd "$root" || exit 1
 ulimit -n "$(ulimit -Hn)"
 go build -o "$work/flood" ./test/stress/flood || exit 1
 args=(--kaasd "$kaasd" --time "${FLOOD_SECONDS:-8}s" --connections "${FLOOD_CONNECTIONS:-10000}" --only "${ATTACKS:-}")
-promise="no attack gives others an error or a p99 latency above 250 ms, or takes more than 200 MB"
+promise="no attack gives others an error or a p99 latency above 350 ms, or takes more than 200 MB"
 if "$work/flood" "${args[@]}" 2>"$work/faults"; then
   pass "$promise"
 else

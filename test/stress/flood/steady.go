@@ -21,6 +21,7 @@ import (
 
 const (
 	interval       = 10 * time.Millisecond // between requests of the steady client
+	maxInFlight    = 5                     // as in Java
 	recordBytes    = 8 << 10
 	topic          = "steady"
 	requestTimeout = 60 * time.Second
@@ -152,7 +153,33 @@ func connect(address string) (session, error) {
 	return session{nc: nc, reader: bufio.NewReader(nc), timeout: requestTimeout}, err
 }
 
+// produceAll keeps up to maxInFlight requests under way, so that they can share the broker's syncs.
 func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err error) {
+	sent := make(chan sentRequest, maxInFlight-1) // this goroutine holds one more
+	go s.sendAll(frame, signals, sent)
+	for request := range sent {
+		if err := s.nc.SetDeadline(time.Now().Add(s.timeout)); err != nil {
+			return w, err
+		}
+		payload, err := readFrame(s.reader)
+		if err != nil {
+			return w, fmt.Errorf("steady client after %d responses: %w", len(w.All), err)
+		}
+		if request.recorded {
+			w.All = append(w.All, time.Since(request.due))
+			w.Rejected += errorCount(payload)
+		}
+	}
+	return w, nil
+}
+
+type sentRequest struct {
+	due      time.Time
+	recorded bool
+}
+
+func (s session) sendAll(frame []byte, signals <-chan bool, sent chan<- sentRequest) {
+	defer close(sent)
 	recording := false
 	var end time.Time
 	for due := time.Now(); ; due = due.Add(interval) {
@@ -167,16 +194,12 @@ func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err
 		}
 		// The overdue requests are still sent. Otherwise a stall until the attack's end would be one sample.
 		if !end.IsZero() && due.After(end) {
-			return w, nil
+			return
 		}
 		time.Sleep(time.Until(due))
-		payload, err := s.roundTrip(frame)
-		if err != nil {
-			return w, fmt.Errorf("steady client after %d responses: %w", len(w.All), err)
-		}
-		if recording {
-			w.All = append(w.All, time.Since(due))
-			w.Rejected += errorCount(payload)
+		sent <- sentRequest{due, recording}
+		if _, err := s.nc.Write(frame); err != nil {
+			return // reading its response fails too
 		}
 	}
 }
