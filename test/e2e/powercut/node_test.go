@@ -120,8 +120,9 @@ func (n *node) bytesOf(pattern string) (sum int64) {
 	return sum
 }
 
-// checkReportsNoLoss should follow the reads, which load the logs.
-func (n *node) checkReportsNoLoss() {
+// checkReportsNoLoss should follow the reads, which load the logs. Large appends have no copy in the WAL, so
+// the topics in bulk may keep a torn one, which was never acknowledged, in a .cut file.
+func (n *node) checkReportsNoLoss(bulk ...string) {
 	n.t.Helper()
 	metrics := n.Metrics(n.t)
 	for _, series := range lossSeries {
@@ -129,7 +130,12 @@ func (n *node) checkReportsNoLoss() {
 			n.t.Errorf("%s: got %v (present: %t), want 0", series, got, ok)
 		}
 	}
-	if cut := n.files("*/*.cut"); len(cut) > 0 {
+	cut := n.files("*/*.cut")
+	for _, topic := range bulk {
+		torn := n.files(topic + "-*/*.cut")
+		cut = slices.DeleteFunc(cut, func(name string) bool { return slices.Contains(torn, name) })
+	}
+	if len(cut) > 0 {
 		n.t.Errorf("the recovery has left %q", cut)
 	}
 }

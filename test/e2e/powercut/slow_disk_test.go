@@ -99,7 +99,7 @@ func (n *node) cutBesideBackfill(disk *slowdisk.Disk, teams slowdisk.Teams) {
 		t.Errorf("the topic with flush.messages=1 has %d records, want the %d that were acknowledged", got, acked)
 	}
 	if n.isDurable() {
-		n.checkReportsNoLoss()
+		n.checkReportsNoLoss(slowdisk.Busy)
 	}
 }
 
