@@ -15,7 +15,7 @@
 // memory.limit; with a large one, RSS mostly reflects uncollected garbage.
 //
 // flood prints a table of results. It exits with status 1 if the steady client gets an
-// error, if its p99 latency exceeds 250 ms, or if memory use exceeds 200 MiB. The last
+// error, if its p99 latency exceeds 350 ms, or if memory use exceeds 200 MiB. The last
 // scenario instead bounds the wait of one large request beside slow ones; see trickle.go.
 //
 // The cost subcommand measures the broker's CPU time per SCRAM login:
