@@ -57,6 +57,6 @@ func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (re
 		}
 		h.Owned = epoch.NewSet(owned)
 	}
-	defer c.holdSender(req.GroupID, req.MemberID)()
+	defer c.holdSender(req.GroupID, req.MemberID).end()
 	return c.h.Groups.For(req.GroupID).ConsumerHeartbeat(c.groupContext(), c.now, req.GroupID, h, c.mayDescribeTopic)
 }

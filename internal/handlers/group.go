@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"kaasd/internal/group"
@@ -18,7 +17,7 @@ var errStopping = kafka.Errorf(kafka.CoordinatorNotAvailable, "the group coordin
 func awaitGroup[T any](c *call, sender membership, p *group.Pending[T], unavailable T) (T, error) {
 	if c.parkUntil(p.Done()) {
 		defer c.addCommitWait(time.Now())
-		defer c.h.holdSessions(append(slices.Clone(c.members), sender))()
+		defer c.h.holdSessions(c.members, sender).end()
 		if result, err := p.Result(c.ctx); err == nil {
 			return result, nil
 		}

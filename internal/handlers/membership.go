@@ -1,13 +1,10 @@
 package handlers
 
 import (
-	"context"
 	"slices"
 	"time"
-	"unsafe"
 
 	"kaasd/internal/group"
-	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 )
@@ -96,53 +93,4 @@ func (m *memberMute) Done() {
 	m.Mute.Done()
 	m.pauses.resume()
 	m.pauses = nil
-}
-
-// holdAfter is how long a request runs before it pauses session timeouts, which takes the lock of each group.
-// It is far below the shortest session timeout that groups allow by default, which is 6 s.
-const holdAfter = 500 * time.Millisecond
-
-// holdSessions keeps members in their groups until end is called, because their heartbeats are behind a
-// request that may wait for a stalled disk or store. It takes over the slice.
-func (h *Handlers) holdSessions(members []membership) (end func()) {
-	if len(members) == 0 {
-		return func() {}
-	}
-	ended := make(chan struct{})
-	timer := time.AfterFunc(holdAfter, func() {
-		pauses, _ := h.pauseSessions(members, 0)
-		<-ended
-		pauses.resume()
-	})
-	return func() {
-		timer.Stop()
-		close(ended)
-	}
-}
-
-// holdMembers is holdSessions for the members that use the connection.
-func (s *session) holdMembers() (end func()) { return s.h.holdSessions(slices.Clone(s.members)) }
-
-// holdSender is holdSessions for the member of a request, which may be its first on the connection.
-func (s *session) holdSender(group, member string) (end func()) {
-	return s.h.holdSessions([]membership{{group, member}})
-}
-
-// holdSessionsDuringWait extends holdMembers to the wait of the response.
-func (c *call) holdSessionsDuringWait() {
-	if c.reply.Wait == nil || len(c.members) == 0 {
-		return
-	}
-	h, members, wait := c.h, slices.Clone(c.members), c.reply.Wait
-	c.reply.WaitBytes += len(members) * int(unsafe.Sizeof(membership{}))
-	c.reply.Wait = func(ctx context.Context) error {
-		defer h.holdSessions(members)()
-		return wait(ctx)
-	}
-}
-
-// waitsByChoice reports whether the client or its group decides how long a request takes. Such a
-// wait must not keep a member alive, so its handler holds sessions only during a commit.
-func waitsByChoice(key kafka.APIKey) bool {
-	return key == kafka.KeyFetch || key == kafka.KeyShareFetch || key == kafka.KeyJoinGroup || key == kafka.KeySyncGroup
 }

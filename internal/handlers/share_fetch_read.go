@@ -61,7 +61,7 @@ func (f *shareFetchCall) initialize() error {
 		pos.Initial = share.NoOffset
 	}
 	defer f.c.addCommitWait(time.Now())
-	defer f.c.holdMembers()()
+	defer f.c.holdMembers().end()
 	return f.session.Sync(f.c.ctx)
 }
 

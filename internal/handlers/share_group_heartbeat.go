@@ -37,7 +37,7 @@ func (c *call) shareHeartbeat(req *message.ShareGroupHeartbeatRequest) (result e
 	if err := c.authorizeDescribeAll(req.SubscribedTopicNames); err != nil {
 		return result, err
 	}
-	defer c.holdSender(req.GroupID, req.MemberID)()
+	defer c.holdSender(req.GroupID, req.MemberID).end()
 	return c.h.Groups.For(req.GroupID).ShareHeartbeat(c.groupContext(), c.now, req.GroupID, &share.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch,
 		ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), Rack: req.RackID, Topics: req.SubscribedTopicNames})
 }

@@ -98,7 +98,7 @@ func shareKeys(topics []message.ShareTopic) (keys []share.Key, err error) {
 // commitShare waits until the request's acknowledgements are committed.
 func (c *call) commitShare(s group.ShareSession) error {
 	defer c.addCommitWait(time.Now())
-	defer c.holdMembers()()
+	defer c.holdMembers().end()
 	return s.Wait(c.ctx)
 }
 

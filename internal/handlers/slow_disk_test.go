@@ -225,6 +225,20 @@ func TestShareMemberOutlivesTheStallOfItsAcknowledgement(t *testing.T) {
 	})
 }
 
+func TestStallKeepsNoMemberOfAnIdleConnection(t *testing.T) {
+	withSlowGroupLog(t, func(r *fixture, log *storagetest.FaultyLog) {
+		idle := r.connect(plainListener)
+		idle.consumerHeartbeat(0, []string{"t"}, nil)
+		idle.committedOffset("g") // its hold ends early, and is reused below
+		log.Set(storagetest.Fault{Delay: 5 * time.Minute})
+		r.connect(plainListener).send(kafka.KeyShareGroupHeartbeat, 1,
+			&message.ShareGroupHeartbeatRequest{GroupID: "other", MemberID: "m", SubscribedTopicNames: []string{"t"}})
+		if got := r.members(); got != 1 {
+			t.Errorf("got %d members, want only the one that has waited for the disk", got)
+		}
+	})
+}
+
 func TestLongFetchKeepsNoMember(t *testing.T) {
 	withSlowGroupLog(t, func(r *fixture, _ *storagetest.FaultyLog) {
 		p := r.connect(plainListener)

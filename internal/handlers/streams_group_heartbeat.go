@@ -76,7 +76,7 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 	if h.Owned, err = ownedTasks(req); err != nil {
 		return result, err
 	}
-	defer c.holdSender(req.GroupID, req.MemberID)()
+	defer c.holdSender(req.GroupID, req.MemberID).end()
 	return c.h.Groups.For(req.GroupID).StreamsHeartbeat(c.groupContext(), c.now, req.GroupID, h)
 }
 
