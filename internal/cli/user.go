@@ -218,7 +218,14 @@ func (u *userEdit) editFile(c *cobra.Command, path, name string) (err error) {
 	if samePassword {
 		change.Scram = old.Scram
 	}
-	if err := editCredentials(path, u.add, func(d *credstore.Document) error { return edit(d, name, change) }); err != nil {
+	err = editCredentials(path, u.add, func(d *credstore.Document) error {
+		err := edit(d, name, change)
+		if !d.Changed() {
+			action = "kept"
+		}
+		return err
+	})
+	if err != nil {
 		if errors.Is(err, credstore.ErrUnknownUser) {
 			u.noteCredentialsOfUnknownUser(c.Context(), &u.target, path, name)
 		}

@@ -20,6 +20,8 @@ import (
 type Document struct {
 	top   object
 	users []object
+
+	original []byte // compact, before the change
 }
 
 // Change describes an update to a user. At most one of Scram, TLSCN and ServiceAccount
@@ -62,6 +64,9 @@ func parseDocument(data []byte) (*Document, error) {
 	}
 	return d, nil
 }
+
+// Changed reports whether the document differs from the file that Edit has read.
+func (d *Document) Changed() bool { return !bytes.Equal(d.compact(), d.original) }
 
 // compact returns the file without white space.
 func (d *Document) compact() []byte {

@@ -79,11 +79,11 @@ func edited(path string, before []byte, change func(*Document) error) ([]byte, e
 	if err != nil {
 		return nil, inFile(path, err)
 	}
-	unchanged := d.compact()
+	d.original = d.compact()
 	if err := change(d); err != nil {
 		return nil, err
 	}
-	if !isEmpty(before) && bytes.Equal(d.compact(), unchanged) {
+	if !isEmpty(before) && !d.Changed() {
 		return before, nil // with its own layout
 	}
 	return d.text()
