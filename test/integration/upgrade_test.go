@@ -167,7 +167,9 @@ func TestReleasedDataDirectories(t *testing.T) {
 		// The boot ID of the test's machine must not decide whether a kill was a power failure.
 		t.Run("same boot", func(t *testing.T) { f.expectOpens(t, f.bootID(t)) })
 		t.Run("after a reboot", func(t *testing.T) {
-			f.restored = f.restored || strings.HasSuffix(f.Path, "-killed.zip")
+			// A broker that has synced before each acknowledgement has lost nothing, so its transactions continue.
+			allSynced := bytes.Contains(f.files(t)["meta.properties"], []byte("all.synced=true"))
+			f.restored = f.restored || strings.HasSuffix(f.Path, "-killed.zip") && !allSynced
 			f.expectOpens(t, "another boot")
 		})
 	})
