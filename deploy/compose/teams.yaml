@@ -28,6 +28,8 @@ services:
       - --data-dir=/var/lib/kaasd
       - --tenants-file=/etc/kaasd/teams/tenants.yaml
       - --keep-existing
+    environment:
+      KAASD_HTTP_LISTEN: kaasd:9404 # where it asks which admins have a password already
     healthcheck: {disable: true}
   kaasd:
     <<: *kaasd

@@ -81,12 +81,16 @@ func (a *app) noteEndpoint(o client.HTTPOptions, h *client.HTTP) {
 }
 
 // useLocalEndpoint points o at the broker that the local configuration describes.
-// It pins the broker's certificate, which is rarely issued for localhost, and uses a generated login.
 func (a *app) useLocalEndpoint(o *client.HTTPOptions) error {
 	cfg, err := a.localConfig()
 	if err != nil {
 		return err
 	}
+	return useEndpointOf(cfg, o)
+}
+
+// useEndpointOf pins the broker's certificate, which is rarely issued for localhost, and uses a generated login.
+func useEndpointOf(cfg *config.Config, o *client.HTTPOptions) error {
 	host, port, err := net.SplitHostPort(cfg.HTTP.Listen)
 	if err != nil {
 		return exit.Usagef("no local HTTP endpoint: http.listen is %q (set --http)", cfg.HTTP.Listen)

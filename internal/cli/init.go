@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"context"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/setup"
@@ -42,9 +44,9 @@ credentials.json, and the file TENANT.properties.
 
 --keep-existing accepts the files of an earlier run if their settings fulfill
 the flags, also beside other listeners. It adds a login only for an admin who
-has neither an entry nor a file. A password that was set through the Kafka API
-takes precedence over that login. It also adds the HTTP port's login, with
-http.config.file, if the configuration lacks that setting.
+has no entry, no file, and no password from the Kafka API. For that, it asks
+the running broker at http.listen, or at $KAASD_HTTP_LISTEN. It also adds the
+HTTP port's login, with http.config.file, if the configuration lacks that.
 
 In the image, both listeners default to all interfaces. Without --advertise, the
 broker chooses its address for each connection. The certificate and its key stay
@@ -78,6 +80,7 @@ func newInit(a *app) *cobra.Command {
 			if err := textfile.RejectURL(o.DataDir); err != nil {
 				return exit.Usagef("--data-dir: %v", err)
 			}
+			o.APIUsers = func(file string) ([]string, error) { return a.apiUsers(c.Context(), file) }
 			return a.initBroker(o)
 		},
 	}
@@ -99,6 +102,24 @@ func newInit(a *app) *cobra.Command {
 	c.Flags().StringVar(&o.KeyFile, "tls-key", "", "PEM private key, unless it is in the certificate's file")
 	c.Flags().StringVar(&o.CAFile, "tls-ca", "", "CA certificates that clients trust, unless the system trusts the certificate or it is self-signed")
 	return c
+}
+
+// apiUsers asks the broker of a configuration file which users have a password from the Kafka API.
+func (a *app) apiUsers(ctx context.Context, file string) ([]string, error) {
+	cfg, err := config.LoadClient(config.Sources{File: file, Env: a.variables()})
+	if err != nil {
+		return nil, err
+	}
+	var endpoint client.HTTPOptions
+	if err := useEndpointOf(cfg, &endpoint); err != nil {
+		return nil, err
+	}
+	h, err := client.NewHTTP(endpoint)
+	if err != nil {
+		return nil, err
+	}
+	users, err := askForUsers(ctx, h, "")
+	return namesWithSource(users, fromAPI.name), err
 }
 
 func (a *app) initBroker(o setup.Options) error {
@@ -136,9 +157,6 @@ func (a *app) initBroker(o setup.Options) error {
 	}
 	output.Table(a.out, "", rows)
 	if r.Existed {
-		if len(r.Tenants) > 0 {
-			a.note("note: an admin that has a password from kaasd tenant create or kaasd user add keeps it, and its new file does not work")
-		}
 		return nil
 	}
 	quoted := func(path string) string { return textfile.ShellQuote(asTyped(path)) }

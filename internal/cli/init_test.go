@@ -199,7 +199,7 @@ func TestInitGivesEachDeclaredTenantOneLogin(t *testing.T) {
 	b := sharedBroker{t: t, dir: t.TempDir()}
 	initWith := func(tenants string, flags ...string) (int, string) {
 		b.check(os.WriteFile(b.dir+"/tenants.yaml", []byte("version: 2\ntenants: ["+tenants+"]"), 0o600))
-		args := []string{"init", b.dir, "--keep-existing", "--tenants-file", b.dir + "/tenants.yaml"}
+		args := []string{"init", b.dir, "--keep-existing", "--http-listen=", "--tenants-file", b.dir + "/tenants.yaml"}
 		code, _, stderr := run(nil, append(args, flags...)...)
 		return code, stderr
 	}
@@ -217,14 +217,35 @@ func TestInitGivesEachDeclaredTenantOneLogin(t *testing.T) {
 	}
 	if code, stderr := initWith(all); code != exit.OK || contentOf(t, b.as("shop").login) != first {
 		t.Fatalf("second run: got exit %d, or a new password: %s", code, stderr)
-	} else if !strings.Contains(stderr, "kaasd tenant create") {
-		t.Errorf("second run: got %q, want a note that stored passwords take precedence", stderr)
+	} else if !strings.Contains(stderr, "cannot ask the broker") {
+		t.Errorf("second run: got %q, want a warning that the admins may have other passwords", stderr)
 	}
 	b.address = brokertest.Start(t, initialized(t, b.dir)).SASL
 	for _, name := range []string{"shop", "bank"} {
 		b.as(name).want("tenant describe", "tenant "+name)
 	}
 	b.as("gone").wantError("topic list", exit.Rejected, "authentication failed")
+}
+
+func TestInitKeepsAnAdminsPasswordFromTheAPI(t *testing.T) {
+	t.Parallel()
+	b := sharedBroker{t: t, dir: t.TempDir()}
+	initWith := func(env []string, tenants string) string {
+		b.check(os.WriteFile(b.dir+"/tenants.yaml", []byte("version: 2\ntenants: ["+tenants+"]"), 0o600))
+		return mustRun(t, env, "init", b.dir, "--keep-existing", "--tenants-file", b.dir+"/tenants.yaml")
+	}
+	initWith(nil, "{name: shop}")
+	running := brokertest.Start(t, initialized(t, b.dir))
+	b.address = running.SASL
+	elsewhere := sharedBroker{t: t, dir: t.TempDir(), address: b.address}
+	b.as("admin").want("user add ads --generate --client-properties "+elsewhere.as("ads").login, "added ads")
+
+	out := initWith([]string{"KAASD_HTTP_LISTEN=" + running.HTTP}, "{name: shop}, {name: ads}, {name: bank}")
+	if strings.Contains(out, "ads.properties") || !strings.Contains(out, "bank.properties") {
+		t.Errorf("got %q, want a login only for bank", out)
+	}
+	mustRun(t, nil, "reload", "--http", "http://"+running.HTTP)
+	elsewhere.as("ads").want("tenant describe", "tenant ads")
 }
 
 func TestInitComparesFlagsWithTheValuesOfAnEditedFile(t *testing.T) {

@@ -107,6 +107,13 @@ func (a *app) brokerUsers(ctx context.Context, t *userTarget, path, name string)
 	if err != nil {
 		return nil, err.Error()
 	}
+	if users, err = askForUsers(ctx, h, name); err != nil {
+		return nil, err.Error()
+	}
+	return users, ""
+}
+
+func askForUsers(ctx context.Context, h *client.HTTP, name string) ([]admin.User, error) {
 	query := url.Values{}
 	if name != "" {
 		query.Set("user", name)
@@ -114,10 +121,8 @@ func (a *app) brokerUsers(ctx context.Context, t *userTarget, path, name string)
 	ctx, cancel := context.WithTimeout(ctx, brokerUsersTimeout)
 	defer cancel()
 	var resp admin.Users
-	if _, err := h.GetJSON(ctx, "/v1/users?"+query.Encode(), &resp); err != nil {
-		return nil, err.Error()
-	}
-	return resp.Users, ""
+	_, err := h.GetJSON(ctx, "/v1/users?"+query.Encode(), &resp)
+	return resp.Users, err
 }
 
 func (a *app) isLocalCredentialsFile(path string) bool {

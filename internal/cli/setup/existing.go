@@ -35,7 +35,7 @@ func (r *Result) extend(o Options, tenants []*stored.Tenant, login clientfile.Lo
 			return err
 		}
 	}
-	return r.addTenantLogins(tenants, login)
+	return r.addTenantLogins(o, tenants, login)
 }
 
 // missingSetting returns the first value that o asks for and cfg does not have. cfg may have more, such as

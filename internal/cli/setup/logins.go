@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/tenantadmin"
@@ -35,8 +37,8 @@ func (o Options) tenants() ([]*stored.Tenant, error) {
 	return tenants, exit.Wrap(exit.Input, textfile.WithPath(o.TenantsFile, err))
 }
 
-// addTenantLogins gives a password to each tenant's first admin, unless the credentials file has that user.
-func (r *Result) addTenantLogins(tenants []*stored.Tenant, login clientfile.Login) error {
+// addTenantLogins gives a password to each tenant's first admin, unless that user has one.
+func (r *Result) addTenantLogins(o Options, tenants []*stored.Tenant, login clientfile.Login) error {
 	data, err := credstore.Read(r.Credentials)
 	if err != nil {
 		return err
@@ -45,9 +47,21 @@ func (r *Result) addTenantLogins(tenants []*stored.Tenant, login clientfile.Logi
 	if err != nil {
 		return exit.Errorf(exit.Input, "%s: %w", r.Credentials, err)
 	}
+	// A new entry would make a running broker delete the user's password, and lock its team out.
+	apiUsers := sync.OnceValue(func() []string {
+		users, err := o.APIUsers(r.Config)
+		if err != nil {
+			r.warnf("cannot ask the broker which admins have a password from the Kafka API: %v; "+
+				"if it is running, a new login replaces such a password, and otherwise that login does not work", err)
+		}
+		return users
+	})
 	for _, t := range tenants {
 		login.User = tenantadmin.PasswordAdmin(t)
 		if login.User == "" || existing.Users[login.User] != nil {
+			continue
+		}
+		if r.Existed && slices.Contains(apiUsers(), login.User) {
 			continue
 		}
 		login.Comment = fmt.Sprintf("The admin of the kaasd tenant %s. Keep this file secret.", t.Name)

@@ -36,6 +36,9 @@ type Options struct {
 	TenantsFile  string
 	KeepExisting bool // accept the files of an earlier run, and add only the logins that they lack
 
+	// APIUsers asks the broker of an earlier run's configuration who has a password from the Kafka API.
+	APIUsers func(configFile string) ([]string, error)
+
 	CertFile, KeyFile string // a certificate turns TLS on
 	CAFile            string // what clients trust
 }
@@ -204,7 +207,7 @@ func (r *Result) write(o Options, tenants []*stored.Tenant, login clientfile.Log
 	if err := r.addLogin(r.ClientProperties, login); err != nil {
 		return err
 	}
-	if err := r.addTenantLogins(tenants, login); err != nil {
+	if err := r.addTenantLogins(o, tenants, login); err != nil {
 		return err
 	}
 	if o.needsHTTPLogin() {

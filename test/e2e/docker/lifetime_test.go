@@ -113,8 +113,12 @@ func testComposeLifetime(t *testing.T, e *engine) {
 	c.expectOrders("tls.properties", 300)
 
 	// init can still add a team, and says why it cannot read a file that root has copied in.
-	c.run("echo '  - {name: ads, namespace: true}' >>deploy/compose/teams/tenants.yaml")
-	expect(t, c.run("docker compose run --rm init"), "ads.properties")
+	// An admin with a password from the Kafka API keeps it.
+	c.run("kaasd user add crm --generate --client-properties crm.properties --command-config admin.properties")
+	c.run("printf '  - {name: %s, namespace: true}\\n' ads crm >>deploy/compose/teams/tenants.yaml")
+	if got := c.run("docker compose run --rm init"); !strings.Contains(got, "ads.properties") || strings.Contains(got, "crm.properties") {
+		t.Errorf("got %q, want a login only for ads", got)
+	}
 	c.run("docker compose cp kaasd:/srv/kaasd/kaasd.yaml .; docker compose cp kaasd.yaml kaasd:/srv/kaasd/")
 	c.expectFailure("must be readable by user ID 65532", "docker compose run --rm init")
 }
