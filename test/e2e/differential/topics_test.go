@@ -65,6 +65,9 @@ func (s *session) setUpTopics() {
 		}
 		s.topics = append(s.topics, t)
 		s.create(t)
+		if t.created == 0 {
+			s.check(fmt.Errorf("cannot create %s: %v", t.name, s.latest().fields))
+		}
 	}
 }
 
