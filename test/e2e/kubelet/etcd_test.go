@@ -5,6 +5,7 @@ package kubelet
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 func (s *site) certificate() string {
@@ -64,7 +65,10 @@ func (s *site) replaceMember() {
 
 	for _, command := range []string{"member list", "member remove", "member add", "create configmap"} {
 		failing := fmt.Sprintf(`kubectl() { case "$*" in *%q*) echo timed out >&2; return 1 ;; esac; command kubectl "$@"; }`, command)
-		s.expectFailure(failing+"\n"+recipe, "timed out")
+		output, err := s.tryWhileUnhealthy(failing + "\n" + recipe)
+		if err == nil || !strings.Contains(output, "timed out") {
+			s.t.Fatalf("got error %v, want the failure of %q:\n%s", err, command, output)
+		}
 		s.expectFailure("kubectl -n kafka get configmap kaasd-etcd-join", "not found")
 		// A new pod reads the ConfigMaps at once.
 		s.Run("kubectl -n kafka delete pod kaasd-etcd-1")
@@ -73,7 +77,9 @@ func (s *site) replaceMember() {
 
 	var before string
 	for range 2 { // the second time, it gives a running member a new ID
-		s.Run(pasted + recipe)
+		if output, err := s.tryWhileUnhealthy(recipe); err != nil {
+			s.t.Fatalf("%v:\n%s", err, output)
+		}
 		s.expectFailure("kubectl -n kafka get configmap kaasd-etcd-join", "not found")
 		list := s.Run("kubectl -n kafka exec kaasd-etcd-1 -- etcdctl --command-timeout 1m member list")
 		if strings.Count(list, "\n") != 2 || strings.Count(list, ", started,") != 3 || list == before {
@@ -81,6 +87,17 @@ func (s *site) replaceMember() {
 		}
 		before = list
 	}
+}
+
+// tryWhileUnhealthy repeats a block as the guide says. etcd refuses to change its members for 5 s after two have reconnected.
+func (s *site) tryWhileUnhealthy(script string) (output string, err error) {
+	for range 5 {
+		if output, err = s.Try(pasted + script); !strings.Contains(output, "unhealthy cluster") {
+			break
+		}
+		time.Sleep(5 * time.Second)
+	}
+	return output, err
 }
 
 // recoverFromBucket destroys etcd and follows the guide, whose first step it repeats.
