@@ -60,8 +60,8 @@ func (s *shard) register(now time.Time, e *entry, added []Participant) error {
 		commitsAreSlow := s.opts.Remote != nil || s.opts.FlushAlways
 		regular := commitsAreSlow && e.state.committedRecently(now)
 		e.inspect(func() { e.regular = regular })
-		if regular && len(e.ahead.list) == 0 {
-			expected = targetsOf(e.decisions)
+		if n := len(e.decisions); regular && len(e.ahead.list) == 0 && n > 0 {
+			expected = targetsOf(e.decisions[n-1:])
 		}
 		// Settling can be late. A successor would then count the timeout from before this start.
 		covered = covered && regular

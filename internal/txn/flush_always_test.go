@@ -46,6 +46,22 @@ func TestTransactionWithoutARecordOutlivesARestart(t *testing.T) {
 	})
 }
 
+func TestOnlyTheLastCommitIsRegisteredAhead(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, f *fixture) {
+		f.options.FlushAlways = true
+		f.restart()
+		f.must(f.add(second))
+		f.must(f.end(false))
+		f.must(f.add(first))
+		f.must(f.end(true))
+		f.must(f.add(first))
+		f.restart()
+		if _, got, err := f.Describe("tx"); err != nil || !slices.Equal(got, []Participant{first}) {
+			t.Errorf("got the participants %v and error %v, want only %v", got, err, first)
+		}
+	})
+}
+
 func TestOpenTransactionOfARegularProducerCausesNoSync(t *testing.T) {
 	withFlushAlways(t, func(t *testing.T, f *fixture) {
 		f.becomeRegular()

@@ -75,7 +75,7 @@ var (
 //   - Kafka skips an epoch when InitProducerId aborts a transaction. Clients take whichever
 //     epoch they are given (epochName).
 //   - An invalid V2 batch does not add its partition, which needs no marker (compareProduce).
-//   - A cluster registers the participants of the previous transaction ahead
+//   - The coordinator registers the participants of the previous transaction ahead
 //     (addRegisteredAhead).
 //   - Producers expire by the time of their last write, so a backfill stays idempotent
 //     (commonSettings).

@@ -80,7 +80,7 @@ func (s *session) addToTransaction(p *producer, to *partition) bool {
 	return ok
 }
 
-// addRegisteredAhead does before a stop what a new coordinator in a cluster does if
+// addRegisteredAhead does before a stop what a new coordinator does if
 // transactions were under 15 s apart, which depends on the machine. It adds the partitions
 // of the last commit to an open transaction. After a kill, that coordinator also presumes
 // that a V2 producer which has committed twice has begun again.
