@@ -336,6 +336,19 @@ func TestDenialsHideTopicExistence(t *testing.T) {
 	}
 }
 
+func TestDeletionIsUnknownToAClientThatMayOnlyDescribe(t *testing.T) {
+	r := newFixture(t, withACLs)
+	r.topic("exists", 1)
+	r.toggleACL(kafka.ACL{Type: kafka.ResourceTopic, Name: "*", Pattern: kafka.PatternLiteral, Principal: "User:alice", Host: "*",
+		Operation: kafka.OpDescribe, Permission: kafka.PermissionAllow})
+	var resp message.DeleteTopicsResponse
+	r.connectAs("alice").get(kafka.KeyDeleteTopics, 5, &message.DeleteTopicsRequest{TopicNames: []string{"exists", "absent"}}, &resp)
+	got := []kafka.Code{resp.Responses[0].ErrorCode, resp.Responses[1].ErrorCode}
+	if want := []kafka.Code{kafka.TopicAuthorizationFailed, kafka.UnknownTopicOrPartition}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestDenialsByIDHideTopicName(t *testing.T) {
 	r := newFixture(t, withACLs)
 	id := r.topic("secret", 1).ID

@@ -89,9 +89,14 @@ func rejectDuplicates(requested []message.DeleteTopicsTopic) []deletion {
 // the commit, because an ID never changes its name.
 func (c *call) authorizeDelete(requested message.DeleteTopicsTopic) error {
 	if requested.Name != nil {
+		// As in Kafka, a client that may only describe the topic learns that it is unknown.
+		resource := kafka.TopicResource(*requested.Name)
+		if _, exists := c.image.Topic(resource.Name); !exists && !c.isAuthorized(kafka.OpDelete, resource) && c.mayDescribeTopic(resource.Name) {
+			return errNotStored(resource.Name, errUnknownTopic)
+		}
 		// No topic has a name that the namespace rejects. Kafka calls an invalid name unknown too,
 		// and Strimzi's Topic Operator keeps its finalizer after any other error.
-		err := c.authorize(kafka.OpDelete, kafka.TopicResource(*requested.Name))
+		err := c.authorize(kafka.OpDelete, resource)
 		return recode(err, kafka.InvalidTopic, kafka.UnknownTopicOrPartition)
 	}
 	if _, exists := c.topics().TopicByID(requested.TopicID); !exists && !requested.TopicID.IsZero() {
