@@ -235,7 +235,7 @@ func TestInitKeepsAnAdminsPasswordFromTheAPI(t *testing.T) {
 		return mustRun(t, env, "init", b.dir, "--keep-existing", "--tenants-file", b.dir+"/tenants.yaml")
 	}
 	initWith(nil, "{name: shop}")
-	running := brokertest.Start(t, initialized(t, b.dir))
+	running := brokertest.Start(t, initialized(t, b.dir), func(c *broker.Config) { c.HTTP.Lifecycle = true })
 	b.address = running.SASL
 	elsewhere := sharedBroker{t: t, dir: t.TempDir(), address: b.address}
 	b.as("admin").want("user add ads --generate --client-properties "+elsewhere.as("ads").login, "added ads")
@@ -245,7 +245,7 @@ func TestInitKeepsAnAdminsPasswordFromTheAPI(t *testing.T) {
 		t.Errorf("got %q, want a login only for bank", out)
 	}
 	mustRun(t, nil, "reload", "--http", "http://"+running.HTTP)
-	elsewhere.as("ads").want("tenant describe", "tenant ads")
+	elsewhere.as("ads").want("topic list", "")
 }
 
 func TestInitComparesFlagsWithTheValuesOfAnEditedFile(t *testing.T) {
