@@ -128,8 +128,10 @@ func TestBrokerFollowsAndShowsItsCPULimit(t *testing.T) {
 func TestQuietTenantIsServedOnLargeNode(t *testing.T) {
 	load := gzipFlood(container.Options{Processors: manyProcessors, OneCore: true})
 	before := load.run(t, "0.10.0", harness.Release(t, harness.Releases["0.10.0"]), "plain")
-	if got := load.run(t, "current", harness.Binary(t), "plain"); got.quiet.Wait(0.9) > before.quiet.Wait(0.9)/3 {
-		t.Errorf("got %v, want a third of the quiet p90 of 0.10.0: %v", got, before)
+	got, alone := load.run(t, "current", harness.Binary(t), "plain"), quietAlone(t)
+	// The p90 of 0.10.0 is anywhere from 6 to 120 ms, and includes no sync.
+	if got.quiet.Wait(0.9) > max(before.quiet.Wait(0.9)/3, syncsBesideAFlood*alone) {
+		t.Errorf("got %v, want %d times its p90 of %v alone, or a third of the quiet p90 of 0.10.0: %v", got, syncsBesideAFlood, alone, before)
 	}
 }
 
