@@ -124,6 +124,44 @@ func TestFloodBesideAnotherTenantFollowsTheLimit(t *testing.T) {
 	})
 }
 
+// Each request of the flood takes three times its measured cost, and the quiet tenant's syncs take half of the limit.
+func TestFloodStaysBelowTheLimitWithItsSyncs(t *testing.T) {
+	const limit = 0.25
+	follow(t, usualLimit(limit), func(t *testing.T, c *followedCPU) {
+		start, used := time.Now(), c.Used()
+		for last := start; time.Since(start) < 10*time.Second; {
+			c.serve(&c.busy, Slice)
+			c.serve(&c.quiet, Slice/100)
+			c.update(func() { c.used += 2*Slice + time.Duration(limit/2*float64(time.Since(last))) })
+			last = time.Now()
+		}
+		if got := float64(c.Used()-used) / float64(time.Since(start)); math.Abs(got/(limit*pacedPart)-1) > 0.02 {
+			t.Errorf("got %.3f cores, want %.3f", got, limit*pacedPart)
+		}
+	})
+}
+
+func TestTurnsKeepTheWholeFloorBesideCompaction(t *testing.T) {
+	const limit, work = 0.25, 5 * time.Millisecond
+	follow(t, usualLimit(limit), func(t *testing.T, c *followedCPU) {
+		start := time.Now()
+		last := start
+		c.awaitIdle = func() {
+			time.Sleep(2*work + hogTime)
+			c.update(func() { c.used += time.Since(last) })
+			last = time.Now()
+		}
+		var got time.Duration
+		for ; time.Since(start) < time.Minute; got += work {
+			c.serve(&c.busy, work)
+			c.Take(&c.quiet, time.Now(), false)
+		}
+		if cores := float64(got) / float64(time.Since(start)); math.Abs(cores/(limit*pacedFloor)-1) > 0.05 {
+			t.Errorf("got %.3f cores, want %.3f", cores, limit*pacedFloor)
+		}
+	})
+}
+
 func TestLoneTenantIsLeftToTheKernel(t *testing.T) {
 	follow(t, usualLimit(0.25), func(t *testing.T, c *followedCPU) {
 		expectAll := func(when string) {

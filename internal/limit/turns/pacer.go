@@ -11,9 +11,13 @@ const (
 	// the kernel has lent to other cores. At 0.97, the kernel's pauses reach a quiet tenant's p99 again.
 	pacedPart = 0.95
 
-	// Turns keep pacedFloor of the limit, however much other work takes. Their measured cost omits reading and
-	// uploading the requests. So with a much higher floor, it would let a flood exceed the limit.
+	// Turns keep pacedFloor of the limit, however much other work takes. With a higher floor, a flood exceeds the
+	// limit beside less traffic of the quiet tenants.
 	pacedFloor = 0.2
+
+	// The measured cost of a turn omits reading its requests, and their sync or upload. With those, it can be
+	// fullCostFactor times as high. A floor that paid for less would let a flood exceed the limit.
+	fullCostFactor = 4
 
 	// The dispatcher sleeps until it has saved stepWork, but saves for at most a stepsPerPeriod-th of the
 	// period. Each step wakes Go's threads and refills the caches, so smaller ones lose throughput. With larger
@@ -34,7 +38,7 @@ type pacer struct {
 	at   time.Time
 	used time.Duration // Process.Used as of at
 
-	started time.Duration // the cost of the turns since at
+	started time.Duration // what the floor pays for the turns since at
 
 	// Two token buckets, in time on the clock. A turn may start unless both are in debt. They forget a debt of
 	// more than a period, as the kernel does.
