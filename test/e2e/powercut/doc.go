@@ -8,7 +8,8 @@
 //
 //   - A cut takes no acknowledged record, offset or transaction, and nothing that a consumer has read.
 //     An open transaction continues, and an idempotent producer gets no error.
-//   - The broker then reports no loss in the metrics of its alerts, and leaves no .cut file.
+//   - The broker then reports no loss in the metrics of its alerts, and leaves a .cut file only for a torn
+//     append that it has never acknowledged.
 //   - That also holds for new, rolled, compacted and trimmed logs, deleted topics, reused files of the
 //     write-ahead log, a full disk, few file descriptors, and further cuts during the replay.
 //

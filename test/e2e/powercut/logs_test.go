@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -79,9 +80,30 @@ func TestPowerCutsWithFileSystemOptions(t *testing.T) {
 			for range 2 {
 				wide.writeAndCut()
 				other.cutPower(t)
-				n.restartAndCheck(wide)
+				harness.Must(t, n.Start())
+				wide.check()
+				wide.checkEpochs()
+				if strings.Contains(format.Mount, "nodelalloc") {
+					n.removeTornAppends()
+				}
+				n.checkReportsNoLoss()
 			}
 		})
+	}
+}
+
+// removeTornAppends removes the .cut files that reach beyond their recovered segment. Without delayed
+// allocation, a new block can reach the disk before the rest of the previous one. If it holds a part of
+// the unanswered request, the write-ahead log cannot replace that tail.
+func (n *node) removeTornAppends() {
+	for _, name := range n.files("*/*.cut") {
+		name = strings.TrimPrefix(name, n.DataDir)
+		parts := strings.Split(name, ".")
+		position, err := strconv.ParseInt(parts[1], 10, 64)
+		harness.Must(n.t, err)
+		if position+n.bytesOf(name) > n.bytesOf(parts[0]+".log") {
+			harness.Must(n.t, os.Remove(filepath.Join(n.DataDir, name)))
+		}
 	}
 }
 
