@@ -15,7 +15,8 @@ var fixedRows = []trial{
 	fixed("office", "kafka-go", 80, 60, oneLink(20), 1024).within(90),
 	fixed("campus", "kafka-go", 200, 60, oneLink(50), 1024).within(90),
 	fixed("office-franz-go", "franz-go", 80, 95, oneLink(20), 1024).within(150),
-	fixed("patient-crowd", "sarama", 500, 20, oneLink(16), 128).patient().within(150),
+	// This takes 75 s, unless the full link drops a client's packet 9 or 10 times. Its TCP then tries again after 144 or 264 s.
+	fixed("patient-crowd", "sarama", 500, 20, oneLink(16), 128).patient().within(290),
 
 	fixed("devices", "kafka-go", 200, 60, ownLinks(1), 512).within(40),
 	fixed("devices-beside-fast", "kafka-go", 200, 60, ownLinks(1), 512).beside(fast).within(60),
@@ -27,7 +28,7 @@ var fixedRows = []trial{
 
 	fixed("restarts", "sarama", 300, 20, ownLinks(0.1), 160).restarting(200).within(90),
 	fixed("restarts-with-tls", "sarama", 300, 20, ownLinks(0.1), 256).restarting(200).withTLS().within(90),
-	fixed("patient-restarts", "kafka-go", 300, 20, ownLinks(0.064), 128).patient().restarting(120).within(120),
+	fixed("patient-restarts", "kafka-go", 300, 20, ownLinks(0.064), 147).patient().restarting(120).within(120),
 	fixed("600-patient-restarts", "kafka-go", 600, 20, ownLinks(0.064), 256).patient().restarting(150).within(120),
 }
 
