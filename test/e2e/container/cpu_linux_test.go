@@ -50,7 +50,7 @@ func gzipFlood(o container.Options) cpuLoad {
 
 // syncsBesideAFlood bounds the quiet tenant's wait for the disk, in multiples of what it has alone. Its record waits for
 // the running group of the write-ahead log and for its own. Both are full, and share the disk with the flood's syncs.
-const syncsBesideAFlood = 8
+const syncsBesideAFlood = 4
 
 // quietAlone returns the p90 of the tenant Quiet without a neighbor or a limit, which is mostly the disk's sync.
 func quietAlone(t *testing.T) (p90 time.Duration) {
@@ -127,23 +127,20 @@ func TestBrokerFollowsAndShowsItsCPULimit(t *testing.T) {
 
 func TestQuietTenantIsServedOnLargeNode(t *testing.T) {
 	load := gzipFlood(container.Options{Processors: manyProcessors, OneCore: true})
-	before := load.run(t, "0.10.0", harness.Release(t, harness.Releases["0.10.0"]), "plain")
 	got, alone := load.run(t, "current", harness.Binary(t), "plain"), quietAlone(t)
-	// The p90 of 0.10.0 is anywhere from 6 to 120 ms, and includes no sync.
-	if got.quiet.Wait(0.9) > max(before.quiet.Wait(0.9)/3, syncsBesideAFlood*alone) {
-		t.Errorf("got %v, want %d times its p90 of %v alone, or a third of the quiet p90 of 0.10.0: %v", got, syncsBesideAFlood, alone, before)
+	if got.quiet.Wait(0.9) > syncsBesideAFlood*alone {
+		t.Errorf("got %v, want at most %d times its p90 of %v alone", got, syncsBesideAFlood, alone)
 	}
 }
 
 func TestTenantsShareWhatABusyNeighborLeaves(t *testing.T) {
 	s := startServer(t, container.Options{Processors: manyProcessors}, harness.Binary(t), "plain")
 	stopNeighbor := s.node.StartNeighbor(2048)
-	// Beside the neighbor, each step of a sync waits for the kernel's scheduler. With fewer connections, the rival
-	// would have all of its requests in those waits, and ask for less than half of the CPU.
-	load := s.startLoad(t, rivals(t, 16)...)
+	// Syncs wait while the neighbor has the cores. With 4 connections, the rival would ask for less than half of the CPU.
+	load := s.startLoad(t, rivals(t, 8)...)
 	crowded := s.measure(t, load)
 	if part := crowded.rivalPart(); part < 0.4 || part > 0.6 {
-		t.Errorf("16 of 80 connections got %.0f%% of the requests, want 40 to 60%%", 100*part)
+		t.Errorf("8 of 72 connections got %.0f%% of the requests, want 40 to 60%%", 100*part)
 	}
 	if denied := s.broker.Metrics(t)["kaasd_cpu_denied_seconds_total"]; denied < 0.5 {
 		t.Errorf("kaasd_cpu_denied_seconds_total is %g after seconds beside a neighbor", denied)
