@@ -39,9 +39,6 @@ var (
 
 // BenchmarkCompare runs the whole comparison once. It rewrites the report after each
 // workload, so an interrupted run leaves partial results.
-//
-// In beside-a-deletion, kaasd_storage_oldest_unsynced_seconds reached 1.4 in four scrapes per second,
-// with 0.9.0 on 2 cores of a Xeon at 2 GHz and Linux 7.3.
 func BenchmarkCompare(b *testing.B) {
 	if flag.NArg() > 0 {
 		b.Fatalf("unexpected argument %q", flag.Arg(0))
