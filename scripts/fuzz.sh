@@ -14,15 +14,12 @@ out=$(mktemp) code=0 targets=0 tried=0 spent=0 built=
 binary=$(mktemp) cache=$(go env GOCACHE)/fuzz/$(go list -m)
 trap 'rm -f "$out" "$binary"' EXIT
 TIMEFORMAT='%U %S'
-# Go 1.26 can report the end of -fuzztime as a failure (go.dev/issue/75804). A target's
-# own error has a file name in front, and a finding that was cut short shows as minimizing.
-only_time_is_up() { grep -qx '    context deadline exceeded' "$out" && ! grep -qE 'minimizing|Failing input' "$out"; }
 # fuzz LIMIT: runs $target for a time or a number of inputs, and prints its user and system time.
 fuzz() (
   run=("$binary" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$1" -test.fuzzminimizetime 1s -test.fuzzcachedir "$cache/$dir")
   cd "$dir" && { time "${run[@]}" >"$out" 2>&1 || echo "failed" >>"$out"; } 2>&1
 )
-failed() { grep -q '^failed$' "$out" && ! only_time_is_up; }
+failed() { grep -q '^failed$' "$out"; }
 printf '%-28s %-24s %12s %8s %8s\n' package target executions 'CPU min' 'new'
 for file in $(grep -rlE '^func Fuzz' --include='*_test.go' . | sort); do
   dir=$(dirname "$file")

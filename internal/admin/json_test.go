@@ -28,7 +28,7 @@ func TestJSONIsWrittenItemByItem(t *testing.T) {
 		for _, v := range []any{
 			Groups{Groups: groups, Brokers: &Coverage{}},
 			Tenants{Tenants: make([]Tenant, 1), Budgets: make([]Holding, n)},
-			Policy{PolicyStatus: report.PolicyStatus{Pools: make([]report.PoolStatus, n)}},
+			Policy{Pools: make([]report.PoolStatus, n)},
 			Resolution{},
 		} {
 			var want bytes.Buffer

@@ -69,7 +69,7 @@ func TestRulesThatCannotMatchAreRefusedButRemovable(t *testing.T) {
 		b.wantError("acl add"+flags, exit.Usage)
 		_, err := b.connect().AddACLs(t.Context(), []aclrule.ACL{{
 			Principal: rule[0], Host: rule[1], Permission: kmsg.ACLPermissionTypeDeny, Operation: aclrule.Operation(kmsg.ACLOperationWrite),
-			Resource: aclrule.Resource{Type: kmsg.ACLResourceTypeTopic, Name: rule[2], Pattern: kmsg.ACLResourcePatternTypeLiteral},
+			Type: kmsg.ACLResourceTypeTopic, Name: rule[2], Pattern: kmsg.ACLResourcePatternTypeLiteral,
 		}})
 		b.check(err)
 		b.want("acl list", "deny")

@@ -117,7 +117,7 @@ func TestInitRejectsBadInput(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		args := []string{"init", dir}
-		for _, arg := range strings.Fields(flags) {
+		for arg := range strings.FieldsSeq(flags) {
 			args = append(args, paths.Replace(arg))
 		}
 		code, _, stderr := run(nil, args...)

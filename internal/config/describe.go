@@ -108,7 +108,7 @@ func (c Broker) describeOverrides(listener string, report func(key string, typ m
 		return
 	}
 	for _, s := range oauthSettings(func(c *Config) *oauth.Options { return &c.OAuth }) {
-		value := s.format(&Config{Broker: Broker{OAuth: *own}})
+		value := s.format(&Config{OAuth: *own})
 		switch {
 		case !s.kafka || value == s.format(&Config{Broker: c}):
 		case s.isHidden():

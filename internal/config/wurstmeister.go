@@ -28,7 +28,7 @@ func (l *loader) readInitialTopics() {
 	if separator := l.sources.Env[separatorVariable]; separator != "" && separator != `$'\n'` {
 		text = strings.ReplaceAll(text, separator, ",")
 	}
-	for _, item := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
+	for item := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		topic, err := parseInitialTopic(item)
 		switch {
 		case err != nil && e.source == fromKafkaVariable:

@@ -269,7 +269,7 @@ func TestStatus(t *testing.T) {
 		t.Errorf("times %v", got)
 	}
 	got.ActiveSince, got.LastGood, got.LastTry = time.Time{}, time.Time{}, time.Time{}
-	want := Status{File: link, Resolved: resolved, SHA256: fx.store.Snapshot().SHA256, Users: 1, Status: watch.Status{Error: "line 1: users is missing"}}
+	want := Status{File: link, Resolved: resolved, SHA256: fx.store.Snapshot().SHA256, Users: 1, Error: "line 1: users is missing"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

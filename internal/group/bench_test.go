@@ -21,7 +21,7 @@ func fill(b *testing.B, c *Coordinator, single bool) {
 		for t := range topics {
 			topics[t] = Topic{ID: kafka.TopicID{byte(t), 1}, Name: fmt.Sprint("a-topic-of-some-length-", t)}
 			for p := range int32(25) {
-				topics[t].Partitions = append(topics[t].Partitions, Partition{Partition: p, Committed: Committed{Offset: int64(g), LeaderEpoch: 3, At: now.UnixMilli(), Expires: -1}})
+				topics[t].Partitions = append(topics[t].Partitions, Partition{Partition: p, Offset: int64(g), LeaderEpoch: 3, At: now.UnixMilli(), Expires: -1})
 			}
 		}
 		commits := [][]Topic{topics}

@@ -4,8 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"kaasd/internal/group/classic"
 	"kaasd/internal/group/consumer"
@@ -69,7 +68,7 @@ func (c *Coordinator) Join(now time.Time, name string, r *classic.JoinRequest) *
 // becomes a classic group.
 func (s *shard) join(now time.Time, g *group, r *classic.JoinRequest) (*classic.Future[classic.JoinResult], error) {
 	if m, ok := g.members.(*consumer.Group); ok && m.InUse() {
-		result := m.ClassicJoin(s.env(now, g), r, r.ClientID+"-"+uuid.NewString())
+		result := m.ClassicJoin(s.env(now, g), r, r.ClientID+"-"+uuid.New().String())
 		return classic.Resolved(result), s.saveMembers(now, g)
 	}
 	m, isClassic := g.members.(classicMachine)

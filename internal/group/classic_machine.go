@@ -2,8 +2,7 @@ package group
 
 import (
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"kaasd/internal/group/classic"
 	"kaasd/internal/group/epoch"
@@ -15,7 +14,7 @@ type classicMachine struct{ *classic.Group }
 var _ machine = classicMachine{}
 
 func (s *shard) newClassic(now time.Time) classicMachine {
-	return classicMachine{classic.New(&s.opts.Classic, uuid.NewString, now)}
+	return classicMachine{classic.New(&s.opts.Classic, func() string { return uuid.New().String() }, now)}
 }
 
 func (s *shard) restoreClassic(now time.Time, snapshot *classic.Snapshot) classicMachine {

@@ -96,7 +96,7 @@ type testMember struct {
 
 // send sends a heartbeat without applying the response.
 func (b *testBed) send(m *testMember) (epoch.Result, error) {
-	h := consumer.Heartbeat{Heartbeat: epoch.Heartbeat{MemberID: m.id, Epoch: m.epoch, InstanceID: m.instance, RebalanceMs: -1}}
+	h := consumer.Heartbeat{MemberID: m.id, Epoch: m.epoch, InstanceID: m.instance, RebalanceMs: -1}
 	if !m.quiet {
 		h.Owned, h.RebalanceMs = append(epoch.Set{}, m.owned...), 60_000
 		h.Names, h.Regex, h.Assignor = append([]string{}, m.topics...), &m.regex, m.assignor

@@ -37,7 +37,7 @@ type markedBed struct {
 
 func newMarkedBed(t *testing.T, isClassic bool) *markedBed {
 	b := &markedBed{testBed: newTestBed(t)}
-	b.marked = &markedLog{rejectingLog: rejectingLog{Log: b.log}}
+	b.marked = &markedLog{Log: b.log}
 	b.log = b.marked
 	inCluster(&b.options)
 	b.restart()

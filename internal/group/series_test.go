@@ -9,7 +9,7 @@ import (
 )
 
 func newSample(name string, members int, lag int64, lastCommit time.Time) sample {
-	s := sample{label: name, Status: Status{Name: name, Topics: []TopicLag{{Topic: "t", Lag: lag}}, LastCommit: lastCommit.UnixMilli()}}
+	s := sample{label: name, Name: name, Topics: []TopicLag{{Topic: "t", Lag: lag}}, LastCommit: lastCommit.UnixMilli()}
 	s.Members = members
 	return s
 }

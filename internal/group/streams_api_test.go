@@ -101,6 +101,6 @@ func TestTasksOfShrunkenTopicAreRevoked(t *testing.T) {
 	m.quiet = false // reports the task that it has yet to close
 	b.settle(m)
 	b.wantAssigned(m, 2)
-	m.owned, m.quiet = epoch.Set{{Resource: epoch.Resource{Subtopology: "stateless"}, Partition: 1}}, false
+	m.owned, m.quiet = epoch.Set{{Subtopology: "stateless", Partition: 1}}, false
 	b.wantRejected(m, kafka.InvalidRequest)
 }

@@ -102,10 +102,10 @@ func TestACLs(t *testing.T) {
 	}
 	var gone message.DeleteAclsResponse
 	c.get(kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{
-		{ResourceTypeFilter: 2, ResourceNameFilter: ptr("ord\xffers"), PatternTypeFilter: 2, Operation: 1, PermissionType: 1},
-		{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: ptr("User:alice"), Operation: 1, PermissionType: 1},
+		{ResourceTypeFilter: 2, ResourceNameFilter: new("ord\xffers"), PatternTypeFilter: 2, Operation: 1, PermissionType: 1},
+		{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: new("User:alice"), Operation: 1, PermissionType: 1},
 		{ResourceTypeFilter: 9, PatternTypeFilter: 1, Operation: 1, PermissionType: 1},
-		{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1, HostFilter: ptr("10.0.0.1")},
+		{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1, HostFilter: new("10.0.0.1")},
 	}}, &gone)
 	var found []string
 	for _, f := range gone.FilterResults {
@@ -394,13 +394,13 @@ func TestAdminDenialsHideResourceExistence(t *testing.T) {
 			return kafka.KeyAlterUserScramCredentials, 0, scramOps("-" + user + ":1")
 		},
 		"describe ACLs": func(user string) (kafka.APIKey, int16, codec.Message) {
-			return kafka.KeyDescribeAcls, 3, &message.DescribeAclsRequest{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: ptr("User:" + user), Operation: 1, PermissionType: 1}
+			return kafka.KeyDescribeAcls, 3, &message.DescribeAclsRequest{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: new("User:" + user), Operation: 1, PermissionType: 1}
 		},
 		"create ACLs": func(user string) (kafka.APIKey, int16, codec.Message) {
 			return kafka.KeyCreateAcls, 3, &message.CreateAclsRequest{Creations: []message.CreateAclsCreation{rule("User:"+user, kafka.OpRead, kafka.ResourceTopic, "orders")}}
 		},
 		"delete ACLs": func(user string) (kafka.APIKey, int16, codec.Message) {
-			return kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: ptr("User:" + user), Operation: 1, PermissionType: 1}}}
+			return kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{{ResourceTypeFilter: 1, PatternTypeFilter: 1, PrincipalFilter: new("User:" + user), Operation: 1, PermissionType: 1}}}
 		},
 		"describe a broker's configs": func(broker string) (kafka.APIKey, int16, codec.Message) {
 			return kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: configBroker, ResourceName: broker}}}

@@ -90,7 +90,7 @@ func TestAuditLogLimitsRejections(t *testing.T) {
 	for i := range many {
 		scram.Deletions = append(scram.Deletions, message.AlterUserScramCredentialsDeletion{Name: name(i), Mechanism: 1})
 		acls.Creations = append(acls.Creations, message.CreateAclsCreation{ResourceType: 2, ResourceName: name(i), ResourcePatternType: 3, Principal: "User:a", Host: "*", Operation: 3, PermissionType: 3})
-		filters.Filters = append(filters.Filters, message.DeleteAclsFilter{ResourceTypeFilter: 2, ResourceNameFilter: ptr(name(i)), PatternTypeFilter: 3, Operation: 3, PermissionType: 3})
+		filters.Filters = append(filters.Filters, message.DeleteAclsFilter{ResourceTypeFilter: 2, ResourceNameFilter: new(name(i)), PatternTypeFilter: 3, Operation: 3, PermissionType: 3})
 		quotas = append(quotas, entry("user="+name(i), kafka.ProducerByteRate, 5.0))
 	}
 	for what, request := range map[string]func(p *peer){

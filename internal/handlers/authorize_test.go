@@ -50,7 +50,7 @@ func TestDenialLogIsLimitedPerPrincipal(t *testing.T) {
 	r := newFixture(t, withACLs)
 	requested := &message.MetadataRequest{}
 	for i := range 2000 {
-		requested.Topics = append(requested.Topics, message.MetadataRequestTopic{Name: ptr(fmt.Sprint("topic", i))})
+		requested.Topics = append(requested.Topics, message.MetadataRequestTopic{Name: new(fmt.Sprint("topic", i))})
 	}
 	r.connectAs("alice").send(kafka.KeyMetadata, 9, requested)
 	r.connect(plainListener).send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))

@@ -41,7 +41,7 @@ func TestLargeRequestsAreDecoded(t *testing.T) {
 		{kafka.KeyListOffsets, 10, &message.ListOffsetsRequest{Topics: many(topics, func(i int) message.ListOffsetsTopic {
 			return message.ListOffsetsTopic{Name: name(i), Partitions: make([]message.ListOffsetsPartition, each)}
 		})}},
-		{kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: many(partition.MaxPartitions, func(i int) message.MetadataRequestTopic { return message.MetadataRequestTopic{Name: ptr(name(i))} })}},
+		{kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: many(partition.MaxPartitions, func(i int) message.MetadataRequestTopic { return message.MetadataRequestTopic{Name: new(name(i))} })}},
 		{kafka.KeyOffsetCommit, 9, &message.OffsetCommitRequest{Topics: many(topics, func(i int) message.OffsetCommitTopic {
 			return message.OffsetCommitTopic{Name: name(i), Partitions: many(each, func(int) message.OffsetCommitPartition {
 				return message.OffsetCommitPartition{CommittedMetadata: new(string)}

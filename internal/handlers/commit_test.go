@@ -65,7 +65,7 @@ func TestDeniedRequestsSkipCommitLock(t *testing.T) {
 			{kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1}}}, "FilterResults", []kafka.Code{cluster}},
 			{kafka.KeyAlterUserScramCredentials, 0, scramOps("a:1", "b:1"), "Results", []kafka.Code{cluster, cluster}},
 			{kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{entry("user=a", kafka.ProducerByteRate, 5.0)}}, "Entries", []kafka.Code{cluster}},
-			{kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("x")}}, AllowAutoTopicCreation: true}, "Topics", []kafka.Code{denied}},
+			{kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("x")}}, AllowAutoTopicCreation: true}, "Topics", []kafka.Code{denied}},
 		} {
 			if diff := cmp.Diff(c.want, codesIn(alice.send(c.key, c.version, c.req).message, c.array)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", fmt.Sprint(c.key, " ", c.version), diff)
@@ -94,7 +94,7 @@ func TestPartiallyAuthorizedRequests(t *testing.T) {
 		{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
 			configOps(2, "a", "retention.ms=5"), configOps(2, "b", "retention.ms=5"),
 		}}, "Responses", []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError}},
-		{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{TopicID: a}, {TopicID: b}, {Name: ptr("none")}}},
+		{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{TopicID: a}, {TopicID: b}, {Name: new("none")}}},
 			"Responses", []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError, kafka.UnknownTopicOrPartition}},
 	} {
 		if diff := cmp.Diff(c.want, codesIn(p.send(c.key, c.version, c.req).message, c.array)); diff != "" {
@@ -120,7 +120,7 @@ func TestDisconnectBeforeCommitChangesNothing(t *testing.T) {
 		}{
 			{kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1)}}, "Topics"},
 			{kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "a", Count: 2}}}, "Results"},
-			{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{Name: ptr("a")}}}, "Responses"},
+			{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{Name: new("a")}}}, "Responses"},
 			{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{configOps(2, "a", "retention.ms=5")}}, "Responses"},
 		} {
 			if got := codesIn(p.send(c.key, c.version, c.req).message, c.array); got[0] != kafka.UnknownServerError {

@@ -252,7 +252,7 @@ func TestDescribeConfigsInFull(t *testing.T) {
 			t.Fatalf("version %d: %d configs", version, len(configs))
 		}
 		i := slices.IndexFunc(configs, func(c message.DescribeConfigsResponseConfig) bool { return c.Name == "compression.type" })
-		want := []message.DescribeConfigsResponseSynonym{{Name: "compression.type", Value: ptr("zstd"), Source: 1}, {Name: "compression.type", Value: ptr("producer"), Source: 5}}
+		want := []message.DescribeConfigsResponseSynonym{{Name: "compression.type", Value: new("zstd"), Source: 1}, {Name: "compression.type", Value: new("producer"), Source: 5}}
 		if diff := cmp.Diff(want, configs[i].Synonyms); diff != "" {
 			t.Error(diff)
 		}
@@ -332,7 +332,7 @@ func TestLogLevel(t *testing.T) {
 	}
 	resp := new(message.DescribeConfigsResponse)
 	p.get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: configBrokerLogger, ResourceName: "1"}}}, resp)
-	want := []message.DescribeConfigsResponseConfig{{Name: "root", Value: ptr("WARN"), ConfigSource: 6, ConfigType: 2, Synonyms: []message.DescribeConfigsResponseSynonym{}}}
+	want := []message.DescribeConfigsResponseConfig{{Name: "root", Value: new("WARN"), ConfigSource: 6, ConfigType: 2, Synonyms: []message.DescribeConfigsResponseSynonym{}}}
 	if diff := cmp.Diff(want, resp.Results[0].Configs); diff != "" {
 		t.Error(diff)
 	}

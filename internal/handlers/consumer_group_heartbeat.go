@@ -1,7 +1,7 @@
 package handlers
 
 import (
-	"github.com/google/uuid"
+	"uuid"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/consumer"
@@ -16,7 +16,7 @@ import (
 // permissions of each member. A static member can repeat a join whose response it lost.
 func (h *Handlers) consumerGroupHeartbeat(c *call, req *message.ConsumerGroupHeartbeatRequest) (*message.ConsumerGroupHeartbeatResponse, error) {
 	if c.header.Version == 0 && req.MemberID == "" && req.MemberEpoch == epoch.JoinEpoch {
-		req.MemberID = uuid.NewString()
+		req.MemberID = uuid.New().String()
 	}
 	result, err := c.consumerHeartbeat(req)
 	if err != nil {
@@ -44,8 +44,8 @@ func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (re
 		return result, err
 	}
 	h := &consumer.Heartbeat{
-		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
-			ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs},
+		MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
+		ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs,
 		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, Namespace: c.names, Assignor: req.ServerAssignor,
 	}
 	if req.TopicPartitions != nil {

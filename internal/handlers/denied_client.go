@@ -107,7 +107,7 @@ func (s *session) noteFailedLogin(user, clientID string, err error) {
 		cause = "not checked, because earlier logins from there had a wrong user or password"
 	}
 	s.h.Quotas.Denials().Add(usage.Denial{
-		Key: usage.Key{User: user, ClientID: model.TruncateClientID(clientID)}, Reason: usage.ReasonLogin, Host: s.host,
+		User: user, ClientID: model.TruncateClientID(clientID), Reason: usage.ReasonLogin, Host: s.host,
 		Rejection: usage.Rejection{
 			At: time.Now(), Error: kafka.SASLAuthenticationFailed.String(),
 			Message: rejectionMessage("login from " + s.host + ": " + cause),

@@ -52,7 +52,7 @@ func TestDuplicateItemsGetOneResult(t *testing.T) {
 			{Name: "a", Partitions: []message.ListOffsetsPartition{{PartitionIndex: 0, Timestamp: -1}}},
 		}}, "Topics.Partitions", []int{1, 1}},
 		{kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{
-			{TopicID: topic.ID}, {Name: ptr("a")}, {TopicID: topic.ID}, {Name: ptr("a")}, {TopicID: topic.ID},
+			{TopicID: topic.ID}, {Name: new("a")}, {TopicID: topic.ID}, {Name: new("a")}, {TopicID: topic.ID},
 		}}, "Topics", []int{2}},
 		{kafka.KeyOffsetFetch, 8, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{
 			{GroupID: "g", Topics: []message.OffsetFetchTopic{{Name: "a", PartitionIndexes: two}, {Name: "a", PartitionIndexes: three}, {Name: "b", PartitionIndexes: two}}},

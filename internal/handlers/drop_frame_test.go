@@ -72,7 +72,7 @@ func TestWaitingMembersReleaseFrames(t *testing.T) {
 			}
 		}
 		sync := &message.SyncGroupRequest{GroupID: "g", GenerationID: led.GenerationID, MemberID: joined.MemberID,
-			ProtocolType: ptr("consumer"), ProtocolName: ptr("range")}
+			ProtocolType: new("consumer"), ProtocolName: new("range")}
 		syncing := second.begin(kafka.KeySyncGroup, 5, sync)
 		sync.MemberID = leader
 		sync.Assignments = []message.SyncGroupAssignment{{MemberID: joined.MemberID, Assignment: []byte("partition 7")}}

@@ -167,7 +167,7 @@ func TestWhatEndsTheWaitOfAnIdleSession(t *testing.T) {
 func TestTopicRulesCountIdlePartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
-		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: policy.Budget{Fetch: 1000}}}})
+		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Fetch: 1000}}})
 		logs, orders := r.topic("logs", 2), r.topic("orders", 1)
 		both := openIdleSession(r.connect(plainListener), logs, orders)
 		limited := openIdleSession(r.connect(plainListener), logs)

@@ -83,7 +83,7 @@ func TestOnlyKafkaExGetsItsPartitionInDebt(t *testing.T) {
 	limits := map[string]func(*fixture){
 		"quota": func(r *fixture) { r.set(entry("user", kafka.ConsumerByteRate, 1000.0)) },
 		"pool": func(r *fixture) {
-			pool := policy.Pool{Name: "all", Selector: policy.Selector{Users: []policy.Pattern{"*"}}, Limits: tenant.DefaultLimits()}
+			pool := policy.Pool{Name: "all", Users: []policy.Pattern{"*"}, Limits: tenant.DefaultLimits()}
 			pool.Fetch = 1000
 			r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{pool}})
 		},
@@ -142,7 +142,7 @@ func TestFetchShowsATrueGap(t *testing.T) {
 
 func TestTopicRuleShowsNoFalseGap(t *testing.T) {
 	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, _ *fakeRemote) {
-		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "t", Budget: policy.Budget{Fetch: 1000}}}})
+		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "t", Fetch: 1000}}})
 		r.topic("idle", 1)
 		r.topic("full", 1)
 		p, records := r.connect(plainListener), sized(20_000)

@@ -321,8 +321,6 @@ func (list allowList) AuthorizeByType(_ auth.Caller, op kafka.Operation, t kafka
 
 func (allowList) Version() uint64 { return 0 }
 
-func ptr[T any](v T) *T { return &v }
-
 func deref(s *string) string {
 	if s == nil {
 		return "(null)"

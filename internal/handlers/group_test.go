@@ -74,7 +74,7 @@ func (j *groupClient) do(key kafka.APIKey, req codec.Message) codec.Message {
 
 func (j *groupClient) syncAndHeartbeat(id string) {
 	j.t.Helper()
-	s := &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id, ProtocolType: ptr("consumer"), ProtocolName: ptr("range"),
+	s := &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id, ProtocolType: new("consumer"), ProtocolName: new("range"),
 		Assignments: []message.SyncGroupAssignment{{MemberID: id, Assignment: []byte("all")}}}
 	if got := j.do(kafka.KeySyncGroup, s).(*message.SyncGroupResponse); got.ErrorCode != 0 || string(got.Assignment) != "all" {
 		j.t.Errorf("sync: %+v", got)
@@ -89,8 +89,8 @@ func (j *groupClient) syncAndHeartbeat(id string) {
 func (j *groupClient) commitAndFetch(id string) {
 	j.t.Helper()
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id, RetentionTimeMs: -1, Topics: []message.OffsetCommitTopic{
-		{Name: "orders", Partitions: []message.OffsetCommitPartition{{PartitionIndex: 1, CommittedOffset: 7, CommittedLeaderEpoch: 0, CommittedMetadata: ptr("note")},
-			{PartitionIndex: 3}, {PartitionIndex: 0, CommittedMetadata: ptr(strings.Repeat("x", 4097))}, {PartitionIndex: 2, CommittedOffset: 5}}},
+		{Name: "orders", Partitions: []message.OffsetCommitPartition{{PartitionIndex: 1, CommittedOffset: 7, CommittedLeaderEpoch: 0, CommittedMetadata: new("note")},
+			{PartitionIndex: 3}, {PartitionIndex: 0, CommittedMetadata: new(strings.Repeat("x", 4097))}, {PartitionIndex: 2, CommittedOffset: 5}}},
 		{Name: "nope", Partitions: make([]message.OffsetCommitPartition, 1)}}}
 	got := j.do(kafka.KeyOffsetCommit, commit).(*message.OffsetCommitResponse)
 	want := []message.OffsetCommitResponseTopic{{Name: "orders", Partitions: []message.OffsetCommitResponsePartition{{PartitionIndex: 1},
@@ -165,7 +165,7 @@ func (j *groupClient) leaveAndDelete(id string) {
 	if got := remove(); got != kafka.NonEmptyGroup {
 		j.t.Errorf("delete: %s", got)
 	}
-	left := j.do(kafka.KeyLeaveGroup, &message.LeaveGroupRequest{GroupID: "g", MemberID: id, Members: []message.LeaveGroupMember{{MemberID: id}, {GroupInstanceID: ptr("none")}}}).(*message.LeaveGroupResponse)
+	left := j.do(kafka.KeyLeaveGroup, &message.LeaveGroupRequest{GroupID: "g", MemberID: id, Members: []message.LeaveGroupMember{{MemberID: id}, {GroupInstanceID: new("none")}}}).(*message.LeaveGroupResponse)
 	if left.ErrorCode != 0 {
 		j.t.Errorf("%+v", left)
 	}
@@ -390,7 +390,7 @@ func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Messa
 		},
 		kafka.KeyJoinGroup: func(name string) codec.Message { return joinRequest(name, "") },
 		kafka.KeySyncGroup: func(name string) codec.Message {
-			return &message.SyncGroupRequest{GroupID: name, GenerationID: 1, MemberID: member, ProtocolType: ptr("consumer"), ProtocolName: ptr("range")}
+			return &message.SyncGroupRequest{GroupID: name, GenerationID: 1, MemberID: member, ProtocolType: new("consumer"), ProtocolName: new("range")}
 		},
 		kafka.KeyHeartbeat: func(name string) codec.Message {
 			return &message.HeartbeatRequest{GroupID: name, GenerationID: 1, MemberID: member}

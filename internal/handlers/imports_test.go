@@ -318,7 +318,7 @@ func TestTopicRulesMatchTheFullNameOfAnImport(t *testing.T) {
 	for pattern, want := range map[policy.Pattern]bool{"bank.*": true, "shop.*": false} {
 		runImport(t, func(t *testing.T, r importFixture) {
 			r.write(strings.Repeat("v", 100_000))
-			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: pattern, Budget: policy.Budget{Fetch: 1000}}}})
+			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: pattern, Fetch: 1000}}})
 			resp := r.reader().send(kafka.KeyFetch, 12, fetchFrom("t", r.id, 0, 0)).message.(*message.FetchResponse)
 			wantList(t, string(pattern), []bool{resp.ThrottleTimeMs > 0}, want)
 		})

@@ -97,7 +97,7 @@ func TestAlterByVersion(t *testing.T) {
 		var resp message.AlterClientQuotasResponse
 		p.get(kafka.KeyAlterClientQuotas, v, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{entry("user client-id=c", kafka.RequestPercentage, 0.5)}}, &resp)
 		want := message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{{
-			Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user"}, {EntityType: "client-id", EntityName: ptr("c")}}}}}
+			Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user"}, {EntityType: "client-id", EntityName: new("c")}}}}}
 		if diff := cmp.Diff(want, resp); diff != "" {
 			t.Errorf("v%d: %s", v, diff)
 		}

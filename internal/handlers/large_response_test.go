@@ -51,8 +51,8 @@ func deepSize(v reflect.Value) (bytes int) {
 			bytes += deepSize(v.Index(i))
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			bytes += deepSize(v.Field(i))
+		for _, field := range v.Fields() {
+			bytes += deepSize(field)
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {

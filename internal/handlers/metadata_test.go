@@ -58,7 +58,7 @@ func TestMetadataTopics(t *testing.T) {
 			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:b"} }, want: []string{"b 0 3"}},
 		{name: "by unknown id", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}}}}, want: []string{"(null) 100 0"}},
 		{name: "neither name nor ID", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{}}}, want: []string{"(null) 100 0"}},
-		{name: "by id before v12", version: 10, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}, Name: ptr("a")}, {}}},
+		{name: "by id before v12", version: 10, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}, Name: new("a")}, {}}},
 			want: []string{"a 42 0", " 42 0"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -95,9 +95,9 @@ func TestMetadataDescribesThisBroker(t *testing.T) {
 			l.conn.get(kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: created.ID}}}, &resp)
 			want := message.MetadataResponse{
 				Brokers:   []message.MetadataResponseBroker{{NodeID: 1, Host: l.host, Port: l.port}},
-				ClusterID: ptr("cluster-of-the-test-xx"), ControllerID: 1, ClusterAuthorizedOperations: message.NoOperations,
+				ClusterID: new("cluster-of-the-test-xx"), ControllerID: 1, ClusterAuthorizedOperations: message.NoOperations,
 				Topics: []message.MetadataResponseTopic{{
-					Name: ptr("a"), TopicID: created.ID, TopicAuthorizedOperations: message.NoOperations,
+					Name: new("a"), TopicID: created.ID, TopicAuthorizedOperations: message.NoOperations,
 					Partitions: []message.MetadataResponsePartition{
 						{PartitionIndex: 0, LeaderID: 1, LeaderEpoch: r.store.Epoch(), ReplicaNodes: []int32{1}, IsrNodes: []int32{1}, OfflineReplicas: []int32{}},
 						{PartitionIndex: 1, LeaderID: 1, LeaderEpoch: r.store.Epoch(), ReplicaNodes: []int32{1}, IsrNodes: []int32{1}, OfflineReplicas: []int32{}},
@@ -149,9 +149,9 @@ func TestDescribeCluster(t *testing.T) {
 		{"version 2", 2, 1, message.DescribeClusterResponse{EndpointType: 1, ClusterID: "cluster-of-the-test-xx", ControllerID: 1,
 			Brokers: []message.DescribeClusterResponseBroker{{BrokerID: 1, Host: "inside", Port: 9092}}, ClusterAuthorizedOperations: message.NoOperations}},
 		{"controllers", 1, 2, message.DescribeClusterResponse{ErrorCode: 114, EndpointType: 2, ControllerID: -1,
-			ErrorMessage: ptr("a broker cannot describe controller endpoints: use endpoint type 1"),
+			ErrorMessage: new("a broker cannot describe controller endpoints: use endpoint type 1"),
 			Brokers:      []message.DescribeClusterResponseBroker{}, ClusterAuthorizedOperations: message.NoOperations}},
-		{"another type", 1, 7, message.DescribeClusterResponse{ErrorCode: 115, EndpointType: 7, ControllerID: -1, ErrorMessage: ptr("unknown endpoint type 7"),
+		{"another type", 1, 7, message.DescribeClusterResponse{ErrorCode: 115, EndpointType: 7, ControllerID: -1, ErrorMessage: new("unknown endpoint type 7"),
 			Brokers: []message.DescribeClusterResponseBroker{}, ClusterAuthorizedOperations: message.NoOperations}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

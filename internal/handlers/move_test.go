@@ -228,11 +228,11 @@ func TestRejectedTransactionalBatchNamesTheSuccessor(t *testing.T) {
 		p := r.connect(plainListener)
 		var producer message.InitProducerIdResponse
 		p.get(kafka.KeyInitProducerID, 5, &message.InitProducerIdRequest{
-			TransactionalID: ptr("tx"), ProducerID: -1, ProducerEpoch: -1, TransactionTimeoutMs: 60_000,
+			TransactionalID: new("tx"), ProducerID: -1, ProducerEpoch: -1, TransactionTimeoutMs: 60_000,
 		}, &producer)
 		b := record.NewBuilder(record.None).Producer(producer.ProducerID, producer.ProducerEpoch, 0).Transactional()
 		req := produceTo("m", kafka.TopicID{}, 0, -1, b.Add(time.Now().UnixMilli(), nil, nil).Batch())
-		req.TransactionalID = ptr("tx")
+		req.TransactionalID = new("tx")
 		c.move(0, 0, moveTime, inCheckpoint)
 		resp := p.produceAll(req)
 		got := resp.Responses[0].PartitionResponses[0]
@@ -474,7 +474,7 @@ func TestShareFetchWaitsForMovesUnlessItHasRecords(t *testing.T) {
 var listings = map[string]func(*peer) []int32{
 	"Metadata of all topics": func(p *peer) []int32 { return p.leadersIn(&message.MetadataRequest{}) },
 	"Metadata": func(p *peer) []int32 {
-		return p.leadersIn(&message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("m")}}})
+		return p.leadersIn(&message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("m")}}})
 	},
 	"DescribeTopicPartitions": func(p *peer) (leaders []int32) {
 		for _, partition := range pageOf(p, 100, nil, "m").Topics[0].Partitions {
@@ -523,7 +523,7 @@ func TestListingsWaitOnlyForWhatTheyList(t *testing.T) {
 		c.move(5, 0, moveTime)
 		p := r.connect(plainListener)
 		wantDuration(t, 0, func() {
-			p.leadersIn(&message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("t")}}})
+			p.leadersIn(&message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("t")}}})
 			pageOf(p, 5, nil, "m")
 			r.Authorizer = allowList{}
 			for _, list := range listings {

@@ -184,8 +184,8 @@ func TestProducerIDs(t *testing.T) {
 		req  message.InitProducerIdRequest
 		want kafka.Code
 	}{
-		{"transactional without a timeout", message.InitProducerIdRequest{TransactionalID: ptr("t"), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidTransactionTimeout},
-		{"empty transactional id", message.InitProducerIdRequest{TransactionalID: ptr(""), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidRequest},
+		{"transactional without a timeout", message.InitProducerIdRequest{TransactionalID: new("t"), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidTransactionTimeout},
+		{"empty transactional id", message.InitProducerIdRequest{TransactionalID: new(""), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidRequest},
 		{"id without epoch", message.InitProducerIdRequest{ProducerID: 5, ProducerEpoch: -1}, kafka.InvalidRequest},
 		{"epoch without id", message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: 3}, kafka.InvalidRequest},
 		{"id and epoch", message.InitProducerIdRequest{ProducerID: 5, ProducerEpoch: 3}, kafka.NoError},

@@ -106,7 +106,7 @@ func deliveredIn(resp *message.FetchResponse) delivered {
 // shareFetcher accepts each record in its next fetch, and appends another for it.
 func (r *fixture) shareFetcher(p *peer, logs []progressLog) func() (delivered, int) {
 	m := &shareMember{peer: p, req: message.ShareFetchRequest{
-		GroupID: ptr("g"), MemberID: &p.clientID, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500, MaxWaitMs: 500}}
+		GroupID: new("g"), MemberID: &p.clientID, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500, MaxWaitMs: 500}}
 	for _, l := range logs {
 		m.add(l.topic.ID, l.index)
 	}

@@ -11,7 +11,6 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
-	"kaasd/internal/tenant"
 	"kaasd/test/soak"
 )
 
@@ -174,7 +173,7 @@ func (r *progressRun) setLimits() {
 	everyone := policy.Selector{Users: []policy.Pattern{"*"}}
 	p := &policy.Policy{
 		Broker: budget(r.limits.total),
-		Pools:  []policy.Pool{{Name: "p", Selector: everyone, Limits: tenant.Limits{Weight: 1, Rates: budget(r.limits.pool)}}},
+		Pools:  []policy.Pool{{Name: "p", Selector: everyone, Weight: 1, Rates: budget(r.limits.pool)}},
 	}
 	p.Pools[0].Request = r.requests.pool * progressPercent
 	if r.requests.quota > 0 {

@@ -62,7 +62,7 @@ func TestLogin(t *testing.T) {
 	if diff := cmp.Diff(&message.SaslHandshakeResponse{Mechanisms: []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}}, handshake(c, 1, auth.Plain)); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(&message.SaslAuthenticateResponse{ErrorMessage: ptr(""), AuthBytes: []byte{}}, authenticate(c, 2, "\x00alice\x00alice-secret")); diff != "" {
+	if diff := cmp.Diff(&message.SaslAuthenticateResponse{ErrorMessage: new(""), AuthBytes: []byte{}}, authenticate(c, 2, "\x00alice\x00alice-secret")); diff != "" {
 		t.Error(diff)
 	}
 	if user, ok := LoggedIn(c.session); !ok || user != "alice" || !c.session.Established() || c.last.Delay != 0 || c.last.Close {

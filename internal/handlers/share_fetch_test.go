@@ -269,7 +269,7 @@ func TestShareAPIsAuthorize(t *testing.T) {
 		}
 		same := func(m codec.Message) func() codec.Message { return func() codec.Message { return m } }
 		check(kafka.KeyShareFetch, "READ", "READ", same(&a.req))
-		ack := &message.ShareAcknowledgeRequest{GroupID: ptr("g"), MemberID: ptr("a"), Topics: a.ack(0, 0, share.Accept).req.Topics}
+		ack := &message.ShareAcknowledgeRequest{GroupID: new("g"), MemberID: new("a"), Topics: a.ack(0, 0, share.Accept).req.Topics}
 		epochs := []int32{1, 1, 2}
 		check(kafka.KeyShareAcknowledge, "READ", "READ", func() codec.Message {
 			ack.ShareSessionEpoch, epochs = epochs[0], epochs[1:]

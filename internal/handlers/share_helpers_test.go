@@ -52,7 +52,7 @@ type shareMember struct {
 
 func (r *shareFixture) join(id string) *shareMember {
 	m := &shareMember{peer: r.connect(plainListener), req: message.ShareFetchRequest{
-		GroupID: ptr("g"), MemberID: &id, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500}}
+		GroupID: new("g"), MemberID: &id, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500}}
 	m.add(r.id, 0)
 	if code := m.rejoin(); code != kafka.NoError {
 		r.t.Fatalf("join: %s", code)

@@ -165,7 +165,7 @@ func TestStalledDiskEvictsNoMember(t *testing.T) {
 	produce := func(p *peer) { p.produce(12, "t", kafka.TopicID{}, batch("a")) }
 	list := func(p *peer) { p.send(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}) }
 	shareFetch := func(p *peer) {
-		p.send(kafka.KeyShareFetch, 1, &message.ShareFetchRequest{GroupID: ptr("g"), MemberID: ptr("m"), MaxRecords: 1, MaxBytes: 1,
+		p.send(kafka.KeyShareFetch, 1, &message.ShareFetchRequest{GroupID: new("g"), MemberID: new("m"), MaxRecords: 1, MaxBytes: 1,
 			Topics: []message.ShareTopic{{TopicID: p.session.(*session).h.Metadata.Image().Topics()[0].ID, Partitions: []message.SharePartition{{}}}}})
 	}
 	for name, tt := range map[string]struct{ join, stalled func(*peer) }{
@@ -210,7 +210,7 @@ func TestShareMemberOutlivesTheStallOfItsAcknowledgement(t *testing.T) {
 		fetch := func(epoch int32, acks ...message.AcknowledgementBatch) {
 			topic := message.ShareTopic{TopicID: r.Metadata.Image().Topics()[0].ID}
 			topic.Partitions = []message.SharePartition{{AcknowledgementBatches: acks}}
-			p.send(kafka.KeyShareFetch, 1, &message.ShareFetchRequest{GroupID: ptr("g"), MemberID: ptr("m"), ShareSessionEpoch: epoch,
+			p.send(kafka.KeyShareFetch, 1, &message.ShareFetchRequest{GroupID: new("g"), MemberID: new("m"), ShareSessionEpoch: epoch,
 				MaxRecords: 1, MaxBytes: 1000, Topics: []message.ShareTopic{topic}})
 		}
 		fetch(0)

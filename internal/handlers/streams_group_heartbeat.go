@@ -57,8 +57,8 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 		return result, err
 	}
 	h := &streams.Heartbeat{
-		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
-			ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs},
+		MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
+		ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs,
 		Process: req.ProcessID, Endpoint: req.UserEndpoint, EndpointEpoch: req.EndpointInformationEpoch, Tags: req.ClientTags,
 		Offsets: req.TaskOffsets, EndOffsets: req.TaskEndOffsets, Shutdown: req.ShutdownApplication,
 	}

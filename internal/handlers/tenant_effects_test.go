@@ -77,7 +77,7 @@ func TestPlanMatchesWhatRequestsShow(t *testing.T) {
 			}
 		})
 	}
-	for _, want := range strings.Fields("gain loss redirect stop limit cleanup restricted protected import-gain import-loss") {
+	for want := range strings.FieldsSeq("gain loss redirect stop limit cleanup restricted protected import-gain import-loss") {
 		if !covered[want] && !t.Failed() {
 			t.Errorf("no seed covers %s", want)
 		}
@@ -118,9 +118,9 @@ func (r *planRun) start(t *testing.T, allowEveryone bool) {
 	}
 	r.changeGrants()
 	for i := range 2 {
-		pool := policy.Pool{Name: fmt.Sprint("pool", i), Limits: tenant.DefaultLimits()}
-		pool.Users = []policy.Pattern{choose[policy.Pattern](r.rand, "a*", "kim", "b.x", "*")}
-		pool.Topics = []policy.Pattern{choose[policy.Pattern](r.rand, "a.*", "t", "b.t")}
+		pool := policy.Pool{Name: fmt.Sprint("pool", i), Limits: tenant.DefaultLimits(),
+			Users:  []policy.Pattern{choose[policy.Pattern](r.rand, "a*", "kim", "b.x", "*")},
+			Topics: []policy.Pattern{choose[policy.Pattern](r.rand, "a.*", "t", "b.t")}}
 		r.policy.Pools = append(r.policy.Pools, pool)
 	}
 	r.creators = map[string]string{}

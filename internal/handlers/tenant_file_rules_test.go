@@ -43,7 +43,7 @@ func startFileBroker(t *testing.T, topics string, entries ...string) *fileBroker
 	b.restart()
 	b.apply()
 	b.creators = map[string]string{}
-	for _, name := range strings.Fields(topics) {
+	for name := range strings.FieldsSeq(topics) {
 		b.creators[name] = "admin"
 	}
 	b.restoreTopics()
@@ -283,7 +283,7 @@ func (r *fileRun) tryAll() map[[3]string]bool {
 		if r.Tenants().OfUser(u.Username).Namespace() != nil {
 			names = "orders cards pay old"
 		}
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			r.try(o, p, name)
 		}
 		r.restoreTopics()

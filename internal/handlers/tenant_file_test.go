@@ -254,7 +254,7 @@ func (b *fileBroker) step(t *testing.T, line string) {
 	case "set":
 		wantStart(t, line, alterBroker(b.sessionOf("admin"), "", rest), "0 ")
 	case "want":
-		for _, pair := range strings.Fields(rest) {
+		for pair := range strings.FieldsSeq(rest) {
 			if key, want, _ := strings.Cut(pair, "="); b.value("a", key) != want {
 				t.Fatalf("got %s=%s, %s; %v", key, b.value("a", key), line, b.pending("a"))
 			}

@@ -119,7 +119,7 @@ func TestAdminManagesCredentialsOfPlainMembers(t *testing.T) {
 		rule("User:shop.all", kafka.OpRead, kafka.ResourceTopic, "*"),
 		rule("User:shop.tokens", kafka.OpCreateTokens, kafka.ResourceUser, "User:admin"),
 		rule("User:shop.app", kafka.OpRead, kafka.ResourceTopic, "bank.shared"))
-	for _, user := range strings.Fields(
+	for user := range strings.FieldsSeq(
 		"bank.app bob ANONYMOUS shop.file shop.jaas shop.static shop.mirror-1 shop.policy shop.monitor shop.all shop.tokens") {
 		wantList(t, "set", alterScram(admin, scramOps(user+":1")), user+" 31")
 		alterScram(operator, scramOps(user+":2"))

@@ -98,7 +98,7 @@ func TestSelfServiceCoversOnlyTheTeamsKeys(t *testing.T) {
 		wantStart(t, "not yet", alterBroker(admin, "", protect), `31 the admins of tenant "shop" cannot`)
 		r.setKeys("@shop.self_service=true")
 		before := describeBroker(operator, "", "")
-		for _, other := range strings.Fields(`@shop.produce=2MiB -@shop.produce @shop.self_service=false @shop.users+=x
+		for other := range strings.FieldsSeq(`@shop.produce=2MiB -@shop.produce @shop.self_service=false @shop.users+=x
 			@shop.admins-=shop @bank.protected=a @bank.prefix=bank. @new.users=x kaasd.broker.produce=1MiB -message.max.bytes`) {
 			wantStart(t, other, alterBroker(admin, "", protect+other), `31 an admin of tenant "shop" can change only`)
 		}

@@ -1,7 +1,8 @@
 package handlers
 
 import (
-	"github.com/google/uuid"
+	"uuid"
+
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"

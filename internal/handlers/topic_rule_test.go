@@ -9,7 +9,6 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
-	"kaasd/internal/tenant"
 )
 
 func TestTopicRuleHoldsForShortLivedProducers(t *testing.T) {
@@ -19,7 +18,7 @@ func TestTopicRuleHoldsForShortLivedProducers(t *testing.T) {
 	}{{7, true}, {9, true}, {13, true}, {13, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newFixture(t)
-			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: policy.Budget{Produce: 2000}}}})
+			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Produce: 2000}}})
 			logs, orders, start := r.topic("logs", 1), r.topic("orders", 1), time.Now()
 			for i := range 60 {
 				p := r.connect(plainListener)
@@ -48,7 +47,7 @@ func TestPoolRequestChargesAcksZero(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
 		everyone := policy.Selector{Users: []policy.Pattern{"*"}}
-		r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{{Name: "p", Selector: everyone, Limits: tenant.Limits{Weight: 1, Request: 10}}}})
+		r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{{Name: "p", Selector: everyone, Weight: 1, Request: 10}}})
 		p := r.connect(plainListener)
 		p.readTime = time.Second
 		got := p.send(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 0, sized(100)))

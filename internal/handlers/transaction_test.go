@@ -20,7 +20,7 @@ var txnPermissionCases = map[string]struct {
 }{
 	"InitProducerId": {map[string]kafka.Code{writeTxn: 53}, func(p *peer, id int64) kafka.Code {
 		var resp message.InitProducerIdResponse
-		p.get(kafka.KeyInitProducerID, 5, &message.InitProducerIdRequest{TransactionalID: ptr("tx"), ProducerID: id, TransactionTimeoutMs: 1}, &resp)
+		p.get(kafka.KeyInitProducerID, 5, &message.InitProducerIdRequest{TransactionalID: new("tx"), ProducerID: id, TransactionTimeoutMs: 1}, &resp)
 		return resp.ErrorCode
 	}},
 	"AddPartitionsToTxn": {map[string]kafka.Code{writeTxn: 53, "WRITE TOPIC:t": 29}, func(p *peer, id int64) kafka.Code {
@@ -42,7 +42,7 @@ var txnPermissionCases = map[string]struct {
 	"Produce": {map[string]kafka.Code{writeTxn: 53, "WRITE TOPIC:t": 29}, func(p *peer, id int64) kafka.Code {
 		var resp message.ProduceResponse
 		req := produceTo("t", kafka.TopicID{}, 0, -1, record.NewBuilder(record.None).Producer(id, 0, 0).Transactional().Add(1, nil, nil).Batch())
-		req.TransactionalID = ptr("tx")
+		req.TransactionalID = new("tx")
 		p.get(kafka.KeyProduce, 12, req, &resp)
 		return resp.Responses[0].PartitionResponses[0].ErrorCode
 	}},

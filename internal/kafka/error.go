@@ -62,8 +62,7 @@ func CodeOf(err error) Code {
 	if err == nil {
 		return NoError
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return UnknownServerError
@@ -75,8 +74,7 @@ func MessageOf(err error) string {
 	if err == nil {
 		return ""
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Message
 	}
 	return UnknownServerError.Text()

@@ -61,9 +61,9 @@ const (
 
 func newSecret(name string, data map[string][]byte) *secret {
 	return &secret{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{managedByLabel: managerName}},
-		Data:       data,
+		APIVersion: "v1", Kind: "Secret",
+		Name: name, Labels: map[string]string{managedByLabel: managerName},
+		Data: data,
 	}
 }
 

@@ -44,7 +44,7 @@ func (c *fixture) setPassword(password string) {
 }
 
 func (c *fixture) apply(name, spec string) *kafkaUser {
-	u := &kafkaUser{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Generation: 1}, Spec: []byte(spec)}
+	u := &kafkaUser{Name: name, UID: types.UID(name), Generation: 1, Spec: []byte(spec)}
 	u.prepare()
 	c.users[name] = u
 	return u

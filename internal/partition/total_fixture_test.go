@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -133,7 +133,7 @@ func (s *site) silence(id int, silent bool) {
 // configsOf parses KEY=VALUE pairs that spaces separate.
 func configsOf(text string) map[string]string {
 	configs := map[string]string{}
-	for _, pair := range strings.Fields(text) {
+	for pair := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(pair, "=")
 		configs[key] = value
 	}

@@ -50,7 +50,7 @@ func letter(value rune, offset int64, epoch int32) (storage.Partition, record.Ba
 // wal writes a WAL. Each object is a letter and its offset, or "--" if it is missing.
 func (c crafted) wal(incarnation string, epoch int32, objects string) {
 	var encoder wal.Encoder
-	for _, text := range strings.Fields(objects) {
+	for text := range strings.FieldsSeq(objects) {
 		var buffer wal.Buffer
 		p, b := letter(rune(text[0]), int64(text[1]-'0'), epoch)
 		buffer.Add(logID(p), false, b)

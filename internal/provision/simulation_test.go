@@ -273,7 +273,7 @@ func (p *simProducer) transact(ctx context.Context, coordinator *txn.Coordinator
 	if err != nil {
 		return err
 	}
-	offsets := []group.Topic{{ID: events[0].ID, Partitions: []group.Partition{{Committed: group.Committed{Metadata: x.name, Expires: -1}}}}}
+	offsets := []group.Topic{{ID: events[0].ID, Partitions: []group.Partition{{Metadata: x.name, Expires: -1}}}}
 	if err := o.groups.CommitPending(ctx, time.Now(), id, p.Producer, &group.CommitRequest{Generation: -1, Topics: offsets}, join); err != nil {
 		return err
 	}

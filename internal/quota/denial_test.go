@@ -16,7 +16,7 @@ import (
 
 func failLogin(e *Enforcer, user, clientID string) {
 	e.Denials().Add(usage.Denial{
-		Key: usage.Key{User: user, ClientID: clientID}, Reason: usage.ReasonLogin, Rejection: usage.Rejection{At: time.Now()},
+		User: user, ClientID: clientID, Reason: usage.ReasonLogin, Rejection: usage.Rejection{At: time.Now()},
 	})
 }
 

@@ -21,7 +21,7 @@ func newKafka() *Enforcer {
 // parts parses an entity. "user=alice, client-id" is alice with the default client ID.
 func parts(text string) []model.Component {
 	var all []model.Component
-	for _, part := range strings.Split(text, ", ") {
+	for part := range strings.SplitSeq(text, ", ") {
 		kind, name, named := strings.Cut(part, "=")
 		c := model.Component{Type: kind}
 		if named {
@@ -71,7 +71,7 @@ func filter(text string, strict bool) model.Filter {
 	if text == "" {
 		return f
 	}
-	for _, part := range strings.Split(text, ", ") {
+	for part := range strings.SplitSeq(text, ", ") {
 		c := model.FilterComponent{Type: part}
 		if kind, name, named := strings.Cut(part, "="); named {
 			c = model.FilterComponent{Type: kind, Match: model.MatchExact, Name: &name}

@@ -60,7 +60,7 @@ func TestKafkaVectors(t *testing.T) {
 				l := newKafkaLoad(t, entity, kafka.ProducerByteRate, 1000, 0)
 				c := l.enforcer.Client("u", "c")
 				var got []string
-				for _, step := range strings.Fields(in) {
+				for step := range strings.FieldsSeq(in) {
 					var at, n int
 					if _, err := fmt.Sscanf(step, "%d:%d", &at, &n); err != nil {
 						t.Fatal(err)

@@ -101,8 +101,8 @@ func (s List[T]) Descend(at func(T) int, visit func(T) bool) {
 	chunk, i, _ := s.search(at)
 	items := s[chunk][:i]
 	for {
-		for j := len(items) - 1; j >= 0; j-- {
-			if !visit(items[j]) {
+		for _, item := range slices.Backward(items) {
+			if !visit(item) {
 				return
 			}
 		}

@@ -32,8 +32,7 @@ func byPrefix(pools ...Pool) Policy {
 // fill reserves one at a time until that fails.
 func fill(h *Holding, r Resource) (int64, *Rejection) {
 	for {
-		var j *Rejection
-		if errors.As(h.Reserve(r, 1), &j) {
+		if j, ok := errors.AsType[*Rejection](h.Reserve(r, 1)); ok {
 			return h.Held(r), j
 		}
 	}

@@ -52,7 +52,7 @@ func TestEncodedPlanFitsAndKeepsItsFlags(t *testing.T) {
 
 func TestEachRangeIsTriedOutsideItsSmallerOnes(t *testing.T) {
 	all := hosts{{}}
-	for _, text := range strings.Fields("10.0.0.0/8 10.0.0.0/24 10.0.0.0/25 10.0.0.128/25 10.0.1.0/32 ::/0") {
+	for text := range strings.FieldsSeq("10.0.0.0/8 10.0.0.0/24 10.0.0.0/25 10.0.0.128/25 10.0.1.0/32 ::/0") {
 		all = append(all, netip.MustParsePrefix(text))
 	}
 	for _, host := range all {

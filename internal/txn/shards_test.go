@@ -27,7 +27,7 @@ func TestFormerCoordinatorVerifiesNothing(t *testing.T) {
 }
 
 func TestImportShiftsOnlyGroupLogOffsets(t *testing.T) {
-	u := &update{Decisions: []decision{{Decision: Decision{Targets: []Target{{first, 90}, {second, 90}, {second, AnyOffset}}}}}}
+	u := &update{Decisions: []decision{{Targets: []Target{{first, 90}, {second, 90}, {second, AnyOffset}}}}}
 	value, err := u.encode()
 	if err == nil {
 		_, value, err = ImportRecord([]byte("tx"), value, 100)

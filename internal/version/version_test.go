@@ -15,8 +15,8 @@ func TestVersionIsSemantic(t *testing.T) {
 
 // The release workflow looks for vulnerabilities only in what its own Go builds.
 func TestImagesUseTheGoOfTheRelease(t *testing.T) {
-	goVersion := regexp.MustCompile(`(?:golang:|go-version: )(1\.\d+)`)
-	for _, file := range []string{"Dockerfile", ".github/workflows/release.yml", ".github/workflows/weekly.yml"} {
+	goVersion := regexp.MustCompile(`(?m)(?:golang:|go-version: |^go )(1\.\d+)`)
+	for _, file := range []string{"go.mod", "Dockerfile", ".github/workflows/ci.yml", ".github/workflows/release.yml", ".github/workflows/weekly.yml"} {
 		text, err := os.ReadFile("../../" + file)
 		if err != nil {
 			t.Fatal(err)

@@ -91,7 +91,7 @@ func TestClusterShowsChangesOnEveryBroker(t *testing.T) {
 	one, two := dialAs(t, c.Broker(1).SASL, alice.name, alice.password), dial(t, c.Broker(2).Plain)
 
 	created := call[message.CreateTopicsResponse](one, 7, &message.CreateTopicsRequest{TimeoutMs: 60_000, Topics: []message.CreateTopicsTopic{{
-		Name: "t", NumPartitions: 1, ReplicationFactor: 5, Configs: []message.CreateTopicsConfig{{Name: "min.insync.replicas", Value: ptr("4")}},
+		Name: "t", NumPartitions: 1, ReplicationFactor: 5, Configs: []message.CreateTopicsConfig{{Name: "min.insync.replicas", Value: new("4")}},
 	}}})
 	expectEqual(t, "replication factor", created.Topics[0].ReplicationFactor, 1)
 	if got, _ := two.produce("t", batch(100)); got.ErrorCode != kafka.NoError {

@@ -20,7 +20,7 @@ func TestClusterListsTheRequestedReplicas(t *testing.T) {
 	for _, replicas := range [][]int32{{3, 1, 2}, {2, 3}, {2}} {
 		_, err := admin.AlterPartitionAssignments(t.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: replicas}})
 		noErrors(t, err)
-		_, err = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: ptr(fmt.Sprint(len(replicas), "000000"))}}, "t")
+		_, err = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new(fmt.Sprint(len(replicas), "000000"))}}, "t")
 		noErrors(t, err)
 		eventually(t, fmt.Sprint("the replicas are ", replicas), func() bool {
 			got := call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).Topics[0].Partitions[0]
@@ -30,7 +30,7 @@ func TestClusterListsTheRequestedReplicas(t *testing.T) {
 	_, err := admin.CreateTopic(t.Context(), 1, 3, nil, "u")
 	noErrors(t, err)
 	eventually(t, "a new topic has three replicas", func() bool {
-		got := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("u")}}}).Topics[0].Partitions
+		got := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("u")}}}).Topics[0].Partitions
 		return len(got) == 1 && len(got[0].ReplicaNodes) == 3 && got[0].ReplicaNodes[0] == got[0].LeaderID
 	})
 }

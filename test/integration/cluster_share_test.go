@@ -47,7 +47,7 @@ func TestDisconnectWakesARelayedShareFetch(t *testing.T) {
 	c, m := startShareCluster(t)
 	m.expect("fetch", m.shareFetch(0, nil), "0-9x1")
 	other := c.shareClient(topicBroker)
-	other.send(2, &message.ShareFetchRequest{GroupID: ptr("g"), MemberID: ptr("other"),
+	other.send(2, &message.ShareFetchRequest{GroupID: new("g"), MemberID: new("other"),
 		MaxWaitMs: 600_000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Topics: other.topics()})
 	eventually(t, "both sessions are open", func() bool { return scrape(t, c.Broker(groupBroker)).sum("kaasd_group_share_sessions") == 2 })
 	m.Close()
@@ -83,7 +83,7 @@ func TestRelayedAcknowledgementWaitsForItsCommit(t *testing.T) {
 	c, m := startShareCluster(t)
 	m.expect("fetch", m.shareFetch(0, nil), "0-9x1")
 	c.Links(groupBroker).Bucket.CutOff()
-	m.send(2, &message.ShareAcknowledgeRequest{GroupID: ptr("g"), MemberID: ptr("m"), ShareSessionEpoch: m.epoch, Topics: m.topics(ackRange(0, 3, share.Accept))})
+	m.send(2, &message.ShareAcknowledgeRequest{GroupID: new("g"), MemberID: new("m"), ShareSessionEpoch: m.epoch, Topics: m.topics(ackRange(0, 3, share.Accept))})
 	eventually(t, "the coordinator has applied it", func() bool { return scrape(t, c.Broker(groupBroker)).sum("kaasd_group_lag") == 6 })
 	c.Kill(groupBroker)
 	var resp message.ShareAcknowledgeResponse

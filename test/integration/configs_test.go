@@ -25,7 +25,7 @@ func TestConfigAPIsRejectOtherBrokerIDs(t *testing.T) {
 		for version := range int16(2) {
 			resp := call[message.IncrementalAlterConfigsResponse](p, version, &message.IncrementalAlterConfigsRequest{
 				Resources: []message.IncrementalAlterConfigsResource{{ResourceType: 4, ResourceName: name,
-					Configs: []message.IncrementalAlterConfigsConfig{{Name: "log.retention.ms", Value: ptr("7200000")}}}},
+					Configs: []message.IncrementalAlterConfigsConfig{{Name: "log.retention.ms", Value: new("7200000")}}}},
 			})
 			if got := resp.Responses[0]; got.ErrorCode != want || got.ResourceName != name {
 				t.Errorf("IncrementalAlterConfigs v%d of %q: %s", version, name, got.ErrorCode)

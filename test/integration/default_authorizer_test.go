@@ -36,7 +36,7 @@ func TestOnlySuperUsersAdminister(t *testing.T) {
 		"broker config": func(p *rawClient) (kafka.Code, *string) {
 			r := call[message.IncrementalAlterConfigsResponse](p, 1, &message.IncrementalAlterConfigsRequest{
 				Resources: []message.IncrementalAlterConfigsResource{{
-					ResourceType: brokerConfigType, Configs: []message.IncrementalAlterConfigsConfig{{Name: "log.retention.ms", Value: ptr("1")}},
+					ResourceType: brokerConfigType, Configs: []message.IncrementalAlterConfigsConfig{{Name: "log.retention.ms", Value: new("1")}},
 				}},
 			}).Responses[0]
 			return r.ErrorCode, r.ErrorMessage

@@ -22,7 +22,7 @@ func withTokenKey(key string) func(*broker.Config) {
 }
 
 func (p *rawClient) createToken(owner string, renewers ...message.DelegationTokenPrincipal) *issuedToken {
-	return call[issuedToken](p, 3, &message.CreateDelegationTokenRequest{OwnerPrincipalType: ptr("User"), OwnerPrincipalName: &owner, Renewers: renewers})
+	return call[issuedToken](p, 3, &message.CreateDelegationTokenRequest{OwnerPrincipalType: new("User"), OwnerPrincipalName: &owner, Renewers: renewers})
 }
 
 func (p *rawClient) renewToken(token *issuedToken) kafka.Code {

@@ -52,7 +52,7 @@ func withSmallDisk(size, reserve int64) func(*broker.Config) {
 
 func (c *shareClient) commitWithMetadata(group string) kafka.Code {
 	return call[message.OffsetCommitResponse](c.rawClient, 8, &message.OffsetCommitRequest{GroupID: group, GenerationIDOrMemberEpoch: -1,
-		Topics: []message.OffsetCommitTopic{{Name: "t", Partitions: []message.OffsetCommitPartition{{CommittedMetadata: ptr(strings.Repeat("m", 4000))}}}},
+		Topics: []message.OffsetCommitTopic{{Name: "t", Partitions: []message.OffsetCommitPartition{{CommittedMetadata: new(strings.Repeat("m", 4000))}}}},
 	}).Topics[0].Partitions[0].ErrorCode
 }
 

@@ -158,7 +158,7 @@ func TestMonitoringAnswersWhileTheDiskHangs(t *testing.T) {
 		send(4, &message.DeleteTopicsRequest{TopicNames: []string{"deleted"}})
 		send(4, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{{Name: "new", NumPartitions: 1, ReplicationFactor: 1}}})
 		send(0, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
-			Entity: []message.AlterClientQuotasEntity{{EntityType: "user", EntityName: ptr("alice")}},
+			Entity: []message.AlterClientQuotasEntity{{EntityType: "user", EntityName: new("alice")}},
 			Ops:    []message.AlterClientQuotasOp{{Key: "producer_byte_rate", Value: 1000}},
 		}}})
 		for _, path := range []string{

@@ -95,7 +95,7 @@ func TestJoinRequiresMemberID(t *testing.T) {
 func TestReplacedStaticMemberIsFenced(t *testing.T) {
 	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
-		old := &member{rawClient: dial(t, b.Plain), instance: ptr("one")}
+		old := &member{rawClient: dial(t, b.Plain), instance: new("one")}
 		old.newTopic("t")
 		if joined, synced := old.join(), old.sync(); joined != kafka.NoError || synced != kafka.NoError {
 			t.Fatal(joined, synced)
@@ -105,7 +105,7 @@ func TestReplacedStaticMemberIsFenced(t *testing.T) {
 				b = restart()
 				old.rawClient = dial(t, b.Plain)
 			}
-			current := &member{rawClient: dial(t, b.Plain), instance: ptr("one")}
+			current := &member{rawClient: dial(t, b.Plain), instance: new("one")}
 			if joined, synced := current.join(), current.sync(); joined != kafka.NoError || synced != kafka.NoError || current.generation != 1 || current.id == old.id {
 				t.Fatalf("round %d: join %s, sync %s, generation %d, ID %s, old ID %s", round, joined, synced, current.generation, current.id, old.id)
 			}

@@ -174,7 +174,7 @@ func TestPartitionLimitIsExact(t *testing.T) {
 		p := f.dial(alice)
 		grow := &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "x", Count: 3}}}
 		expectEqual(t, "more partitions", call[message.CreatePartitionsResponse](p, 3, grow).Results[0].ErrorCode, kafka.PolicyViolation)
-		auto := &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("auto")}}, AllowAutoTopicCreation: true}
+		auto := &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("auto")}}, AllowAutoTopicCreation: true}
 		expectEqual(t, "auto-creation", call[message.MetadataResponse](p, 12, auto).Topics[0].ErrorCode, kafka.UnknownTopicOrPartition)
 		expectEqual(t, "partitions", f.metric("usage", alicesPool, tenant.Partitions), 5)
 		f.expectBobUnharmed()

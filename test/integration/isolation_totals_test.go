@@ -89,7 +89,7 @@ func TestWritesResumeAfterRetentionFreesSpace(t *testing.T) {
 
 		// The periodic retention check is minutes away. Only one broker sees the rejections,
 		// but all must free their partitions.
-		short := []kadm.AlterConfig{{Name: "retention.ms", Value: ptr("1")}}
+		short := []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}
 		altered, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), short, "big")
 		noErrors(t, err)
 		noErrors(t, altered[0].Err)
@@ -185,7 +185,7 @@ func TestLoweringRetentionFreesATenantAtItsLimit(t *testing.T) {
 		f.expectBobUnharmed()
 
 		admin := kadm.NewClient(client)
-		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: ptr("1000000")}}, "big")
+		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: new("1000000")}}, "big")
 		noErrors(t, err)
 		noErrors(t, altered[0].Err)
 		for range 50 { // more than the limit once again

@@ -271,7 +271,7 @@ func TestAutoCreateTopics(t *testing.T) {
 		if want && err != nil || !want && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			t.Errorf("auto.create.topics.enable=%s: %v", value, err)
 		}
-		resp := call[message.MetadataResponse](dial(t, b.Plain), 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("other")}}})
+		resp := call[message.MetadataResponse](dial(t, b.Plain), 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("other")}}})
 		if got := resp.Topics[0].ErrorCode; got != kafka.UnknownTopicOrPartition {
 			t.Errorf("AllowAutoTopicCreation=false: got %s, want UNKNOWN_TOPIC_OR_PARTITION", got)
 		}

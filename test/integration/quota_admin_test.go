@@ -29,7 +29,7 @@ func testQuotaLifecycle(t *testing.T, model func(*broker.Config)) {
 				t.Helper()
 				results := p.alterAll(version, false, entry("alice", ops...))
 				if diff := cmp.Diff([]message.AlterClientQuotasResponseEntry{{
-					Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user", EntityName: ptr("alice")}},
+					Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user", EntityName: new("alice")}},
 				}}, results); diff != "" {
 					t.Error(diff)
 				}

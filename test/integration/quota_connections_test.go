@@ -158,10 +158,10 @@ func TestConnectionLimitsAreDynamic(t *testing.T) {
 			admin := dial(t, b.Plain)
 			other := dial(t, b.Plain)
 			other.versions()
-			admin.alterBrokerConfig("", property, ptr("1"))
+			admin.alterBrokerConfig("", property, new("1"))
 			expect(false, "above the default of all brokers")
 			other.versions() // open connections stay
-			admin.alterBrokerConfig("1", property, ptr("6"))
+			admin.alterBrokerConfig("1", property, new("6"))
 			expect(true, "below the broker's own limit")
 			admin.alterBrokerConfig("1", property, nil)
 			expect(false, "without the broker's own limit")
@@ -188,7 +188,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 			dataDir := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, dataDir)
 			p := dial(t, b.Plain)
-			p.alterBrokerConfig("1", property, ptr(fmt.Sprint(rate)))
+			p.alterBrokerConfig("1", property, new(fmt.Sprint(rate)))
 			expectDelayed := func(b *brokertest.Broker) {
 				t.Helper()
 				startTime := time.Now()

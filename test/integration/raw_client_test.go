@@ -234,8 +234,6 @@ func call[Resp any, M interface {
 	return &resp
 }
 
-func ptr[T any](v T) *T { return &v }
-
 // versions sends ApiVersions v0. Tests use it to check that a connection works.
 func (p *rawClient) versions() *message.ApiVersionsResponse {
 	p.t.Helper()

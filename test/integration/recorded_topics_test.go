@@ -27,11 +27,11 @@ type topicFixture struct {
 func (t *topicFixture) configs() []message.CreateTopicsConfig {
 	switch {
 	case slices.Contains(t.codes, kafka.MessageTooLarge):
-		return []message.CreateTopicsConfig{{Name: "max.message.bytes", Value: ptr("60")}}
+		return []message.CreateTopicsConfig{{Name: "max.message.bytes", Value: new("60")}}
 	case slices.Contains(t.codes, kafka.PolicyViolation) || t.needsKeys:
-		return []message.CreateTopicsConfig{{Name: "cleanup.policy", Value: ptr("compact")}}
+		return []message.CreateTopicsConfig{{Name: "cleanup.policy", Value: new("compact")}}
 	case slices.Contains(t.codes, kafka.InvalidTimestamp):
-		return []message.CreateTopicsConfig{{Name: "message.timestamp.before.max.ms", Value: ptr("1")}, {Name: "message.timestamp.after.max.ms", Value: ptr("1")}}
+		return []message.CreateTopicsConfig{{Name: "message.timestamp.before.max.ms", Value: new("1")}, {Name: "message.timestamp.after.max.ms", Value: new("1")}}
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func TestTopicsSurviveRestart(t *testing.T) {
 		}
 		admin := kadm.NewClient(newClient(t, b.Plain))
 		for _, topic := range []string{"a", "b", "gone"} {
-			if _, err := admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"retention.ms": ptr("86400000")}, topic); err != nil {
+			if _, err := admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"retention.ms": new("86400000")}, topic); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -92,11 +92,11 @@ func TestTopicsSurviveRestart(t *testing.T) {
 		if _, err := admin.DeleteTopic(t.Context(), "gone"); err != nil {
 			t.Fatal(err)
 		}
-		alter := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: ptr("12345")}, {Op: kadm.DeleteConfig, Name: "retention.ms"}}
+		alter := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: new("12345")}, {Op: kadm.DeleteConfig, Name: "retention.ms"}}
 		if got, err := admin.AlterTopicConfigs(t.Context(), alter, "b"); err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
-		broker := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: ptr("7200000")}}
+		broker := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: new("7200000")}}
 		if got, err := admin.AlterBrokerConfigs(t.Context(), broker, 1); err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
@@ -225,7 +225,7 @@ func TestLeaderEpochsSurviveRestart(t *testing.T) {
 				b = restart()
 			}
 			p := dial(t, b.Plain)
-			meta := call[message.MetadataResponse](p, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("t")}}})
+			meta := call[message.MetadataResponse](p, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("t")}}})
 			epoch := meta.Topics[0].Partitions[0].LeaderEpoch
 			if run > 0 && epoch <= epochs[run-1] {
 				t.Errorf("epoch %d follows %d", epoch, epochs[run-1])

@@ -82,7 +82,7 @@ func (c *shareClient) topics(acks ...message.AcknowledgementBatch) []message.Sha
 }
 
 func (c *shareClient) shareFetch(epoch int32, edit func(*message.ShareFetchRequest)) any {
-	req := &message.ShareFetchRequest{GroupID: ptr("g"), MemberID: ptr("m"), ShareSessionEpoch: epoch,
+	req := &message.ShareFetchRequest{GroupID: new("g"), MemberID: new("m"), ShareSessionEpoch: epoch,
 		MaxWaitMs: 5000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Topics: c.topics()}
 	if edit != nil {
 		edit(req)
@@ -94,7 +94,7 @@ func (c *shareClient) shareFetch(epoch int32, edit func(*message.ShareFetchReque
 func (c *shareClient) acknowledge(acks ...message.AcknowledgementBatch) any {
 	c.epoch++
 	return call[message.ShareAcknowledgeResponse](c.rawClient, 2, &message.ShareAcknowledgeRequest{
-		GroupID: ptr("g"), MemberID: ptr("m"), ShareSessionEpoch: c.epoch - 1, Topics: c.topics(acks...)})
+		GroupID: new("g"), MemberID: new("m"), ShareSessionEpoch: c.epoch - 1, Topics: c.topics(acks...)})
 }
 
 func ackRange(first, last int64, types ...int8) message.AcknowledgementBatch {
@@ -196,8 +196,8 @@ func TestShareGroupPassesCompactedRecords(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Properties["log.cleaner.backoff.ms"] = "10" })
 	c := &shareClient{rawClient: dial(t, b.Plain)}
-	c.topic = c.newTopic("t", message.CreateTopicsConfig{Name: "cleanup.policy", Value: ptr("compact")},
-		message.CreateTopicsConfig{Name: "segment.bytes", Value: ptr("1048576")}, message.CreateTopicsConfig{Name: "min.cleanable.dirty.ratio", Value: ptr("0")})
+	c.topic = c.newTopic("t", message.CreateTopicsConfig{Name: "cleanup.policy", Value: new("compact")},
+		message.CreateTopicsConfig{Name: "segment.bytes", Value: new("1048576")}, message.CreateTopicsConfig{Name: "min.cleanable.dirty.ratio", Value: new("0")})
 	produceSegment := func(key string) {
 		c.mustProduce("t", record.NewBuilder(record.None).Add(time.Now().UnixMilli(), []byte(key), make([]byte, 600_000)).Batch())
 	}

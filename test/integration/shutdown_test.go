@@ -149,7 +149,7 @@ func TestShutdownClosesStalledReaders(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
-	p.newTopic("t", message.CreateTopicsConfig{Name: "max.message.bytes", Value: ptr("10000000")})
+	p.newTopic("t", message.CreateTopicsConfig{Name: "max.message.bytes", Value: new("10000000")})
 	large := batch(9_000_000)
 	for range 4 {
 		p.mustProduce("t", large)

@@ -99,7 +99,7 @@ func TestStartWithEmptyFile(t *testing.T) {
 				}
 				b, err := brokertest.Try(t, zap.NewNop(), withDataDir(copied))
 				if err != nil {
-					if name := strings.Split(file, "/")[0]; !strings.Contains(err.Error(), name) {
+					if name, _, _ := strings.Cut(file, "/"); !strings.Contains(err.Error(), name) {
 						t.Errorf("the error does not name %s: %v", name, err)
 					}
 					return

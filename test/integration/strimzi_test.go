@@ -90,13 +90,13 @@ func (m strimziTeam) dialAs(t *testing.T, broker int, user string) *rawClient {
 func (m strimziTeam) declareTopic(t *testing.T) {
 	ctx := t.Context()
 	m.expectTopic(t, "unknown")
-	created, err := m.topics.CreateTopic(ctx, 3, -1, map[string]*string{"cleanup.policy": ptr("compact")}, "orders")
+	created, err := m.topics.CreateTopic(ctx, 3, -1, map[string]*string{"cleanup.policy": new("compact")}, "orders")
 	noErrors(t, err)
 	expectEqual(t, "the topic has an ID for the status", created.ID != kadm.TopicID{}, true)
 	m.expectTopic(t, "3 partitions, map[cleanup.policy:compact]")
 
 	altered, err := m.topics.AlterTopicConfigs(ctx, []kadm.AlterConfig{
-		{Op: kadm.SetConfig, Name: "retention.ms", Value: ptr("7200000")},
+		{Op: kadm.SetConfig, Name: "retention.ms", Value: new("7200000")},
 		{Op: kadm.DeleteConfig, Name: "cleanup.policy"},
 	}, "orders")
 	noErrors(t, err)

@@ -245,9 +245,9 @@ func TestListTransactionsFilters(t *testing.T) {
 		{request{DurationFilterMillis: -1}, "0 [] tx tx2"},
 		{request{DurationFilterMillis: -1, StateFilters: []string{"Ongoing", "Dead", "Nope"}}, "0 [Nope] tx"},
 		{request{DurationFilterMillis: -1, ProducerIDFilters: []int64{99, c.producer.ID}}, "0 [] tx"},
-		{request{DurationFilterMillis: -1, TransactionalIDPattern: ptr("t|t.")}, "0 [] tx"},
+		{request{DurationFilterMillis: -1, TransactionalIDPattern: new("t|t.")}, "0 [] tx"},
 		{request{DurationFilterMillis: 3_600_000, StateFilters: []string{"Ongoing"}}, "0 []"},
-		{request{TransactionalIDPattern: ptr("(")}, "128 []"},
+		{request{TransactionalIDPattern: new("(")}, "128 []"},
 	} {
 		resp := call[message.ListTransactionsResponse](c.rawClient, 2, &tc.req)
 		got := fmt.Sprintf("%d %v", resp.ErrorCode, resp.UnknownStateFilters)

@@ -65,8 +65,8 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 // fieldsOf returns the types of a struct's fields by YAML key.
 func fieldsOf(typ reflect.Type) map[string]reflect.Type {
 	all := map[string]reflect.Type{}
-	for i := range typ.NumField() {
-		all[typ.Field(i).Tag.Get("yaml")] = typ.Field(i).Type
+	for field := range typ.Fields() {
+		all[field.Tag.Get("yaml")] = field.Type
 	}
 	return all
 }

@@ -9,8 +9,8 @@ import (
 // CheckClientNames fails a handshake if a subject or issuer in the client's chain has a value
 // that crypto/x509 does not read as a string.
 //
-// Go 1.26 cannot parse such a certificate. Go 1.27 can, and leaves that value out of the fields of
-// pkix.Name. A subject with two common names would then match a tlsCN by the one that remains.
+// crypto/x509 leaves that value out of the fields of pkix.Name. A subject with two common names
+// would then match a tlsCN by the one that remains.
 func CheckClientNames(state tls.ConnectionState) error {
 	for _, c := range state.PeerCertificates {
 		for _, attribute := range slices.Concat(c.Subject.Names, c.Issuer.Names) {

@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// Go 1.26 cannot parse these certificates, so the test builds what Go 1.27 returns.
 func TestClientNamesConsistOfStrings(t *testing.T) {
 	name := func(value any) pkix.Name {
 		cn := []int{2, 5, 4, 3}

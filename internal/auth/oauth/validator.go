@@ -34,7 +34,7 @@ type Validator struct {
 
 // Open creates a validator from valid options. It reads files but makes no request.
 func Open(listener string, o Options, log *zap.Logger, reg prometheus.Registerer) (*Validator, error) {
-	v := &Validator{Listener: listener, keyCache: keyCache{options: o, log: log.Named("oauth").With(zap.String("listener", listener))}}
+	v := &Validator{Listener: listener, options: o, log: log.Named("oauth").With(zap.String("listener", listener))}
 	if err := v.open(); err != nil {
 		return nil, fmt.Errorf("OAUTHBEARER on listener %s: %w", listener, err)
 	}

@@ -29,7 +29,7 @@ func (c *Cluster) ACLs(ctx context.Context) ([]aclrule.ACL, error) {
 		for _, a := range r.ACLs {
 			acls = append(acls, aclrule.ACL{
 				Principal: a.Principal, Host: a.Host, Operation: aclrule.Operation(a.Operation), Permission: a.PermissionType,
-				Resource: aclrule.Resource{Type: r.ResourceType, Name: r.ResourceName, Pattern: r.ResourcePatternType},
+				Type: r.ResourceType, Name: r.ResourceName, Pattern: r.ResourcePatternType,
 			})
 		}
 	}

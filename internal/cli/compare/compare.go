@@ -15,8 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -109,7 +109,7 @@ func (c *Comparison) identity(ctx context.Context) {
 // hiddenTopics relies on a broker to reject a request for a topic that the client may not
 // describe. It tries a random name, and a name for each topic pattern in the source's ACLs.
 func (c *Comparison) hiddenTopics(ctx context.Context, listed []client.Topic) {
-	random := uuid.NewString()
+	random := uuid.New().String()
 	if _, err := c.Source.PartitionCount(ctx, random); errors.Is(err, kerr.TopicAuthorizationFailed) {
 		c.add(Unchecked, "topics", "the source may hide some (allow Describe on all topics)")
 		return

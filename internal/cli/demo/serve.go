@@ -79,7 +79,7 @@ func (d *Demo) Serve(ctx context.Context) error {
 	}
 	for _, u := range append([]*user{d.alice}, d.teams...) {
 		clients.Go(func() error {
-			consumer := perf.Consumer{Options: perf.Options{Topic: u.topic, Interval: time.Second}, Follow: true}
+			consumer := perf.Consumer{Topic: u.topic, Interval: time.Second, Follow: true}
 			_, err := consumer.Run(running, u.dialer(d.Address, kgo.ClientID("billing"), kgo.ConsumerGroup("billing")))
 			return err
 		})
@@ -92,7 +92,7 @@ func (d *Demo) Serve(ctx context.Context) error {
 
 func (t Tenant) produce(ctx context.Context, address string) error {
 	producer := perf.Producer{
-		Options:    perf.Options{Topic: t.user.topic, Duration: t.phase, Interval: time.Second},
+		Topic: t.user.topic, Duration: t.phase, Interval: time.Second,
 		RecordSize: recordSize, BatchSize: batchSize, Rate: t.rate,
 	}
 	for ctx.Err() == nil {

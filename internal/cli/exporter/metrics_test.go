@@ -33,14 +33,13 @@ func scrapeEverything() string {
 	}
 	e := New(Options{})
 	e.status.Store(&statusResult{tenant: "shop", brokers: []tenantadmin.BrokerStatus{
-		{Status: stored.Status{
+		{
 			Broker:       1,
 			Rates:        []stored.RateStatus{{Quota: "produce", Rate: 5, Limit: 7, Share: 8}, {Quota: "request", Rate: 1, Limit: 2}},
 			Resources:    []stored.ResourceStatus{{Resource: "storage", Used: 3, Limit: 4, FairLimit: 3}},
 			Applications: []stored.ApplicationStatus{app, app},
-			ShareGroups:  []stored.ShareGroupStatus{{Group: "g", Written: 1, NoTarget: 2, Dropped: 3}, {Group: "g", Dropped: 4}},
-		}},
-		{Status: stored.Status{Broker: 2}, Err: errors.New("no response")},
+			ShareGroups:  []stored.ShareGroupStatus{{Group: "g", Written: 1, NoTarget: 2, Dropped: 3}, {Group: "g", Dropped: 4}}},
+		{Broker: 2, Err: errors.New("no response")},
 	}})
 	sums := map[client.GroupTopic]int64{{Group: "g", Topic: "t"}: 9}
 	e.lag.Store(&lagResult{sums: sums, deleted: sums})

@@ -43,7 +43,7 @@ func TestPanicRestoresTerminal(t *testing.T) {
 				}
 			}()
 			s := screen{in: tty, out: &out, fetch: func(query) (sample, error) { panic("poll failed") }}
-			t.Errorf("run returned %v", s.run(t.Context(), &view{last: &sample{}, Options: Options{Interval: time.Hour, Limit: tt.limit}}))
+			t.Errorf("run returned %v", s.run(t.Context(), &view{last: &sample{}, Interval: time.Hour, Limit: tt.limit}))
 		})
 	}
 }

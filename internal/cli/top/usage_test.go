@@ -24,8 +24,8 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 	flood := client("e", "request", report.ScopePool, "shop")
 	flood.Produce.Traffic = usage.Traffic{Bytes: 1, Rate: 10}
 	flood.Produce.Limit = &report.AppliedLimit{Scope: report.ScopeQuota, Limit: 1000, Utilisation: 0.01}
-	shop := report.PoolStatus{Stored: true, Request: &report.RequestStatus{Limit: 2, Percent: 2.1, Throttling: throttling}}
-	shop.Name = "shop"
+	shop := report.PoolStatus{Stored: true, Request: &report.RequestStatus{Limit: 2, Percent: 2.1, Throttling: throttling},
+		Name: "shop"}
 
 	var s sample
 	s.policy.Pools = []report.PoolStatus{shop}
@@ -38,7 +38,7 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 		client("f", "request", report.ScopeQuota, ""),
 		client("g", "mutation", report.ScopeQuota, ""),
 	}
-	v := &view{Options: Options{Sort: "user", Limit: 20}}
+	v := &view{Sort: "user", Limit: 20}
 	v.update(s)
 	want := []string{
 		"SHARED   NAME         LIMIT  RATE  USE   THROTTLED  TOTAL  LAST  MUTED",
@@ -60,7 +60,7 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 }
 
 func TestUsageNamesAWait(t *testing.T) {
-	writes := report.ClientTraffic{Traffic: usage.Traffic{Bytes: 1, Rate: 1024}}
+	writes := report.ClientTraffic{Bytes: 1, Rate: 1024}
 	var s sample
 	s.usage.Clients = []report.ClientUsage{
 		{User: "shop", ClientID: "a", Produce: writes, Waiting: turns.Waiting{For: "disk", Share: 0.8}},
@@ -68,7 +68,7 @@ func TestUsageNamesAWait(t *testing.T) {
 		{User: "shop", ClientID: "c", Waiting: turns.Waiting{For: "cpu", Share: 0.3}},
 		{User: "shop", ClientID: "d", Waiting: turns.Waiting{For: "cpu", Share: 0.3, CPULimit: 0.5}},
 	}
-	v := &view{Options: Options{Sort: "user", Limit: 20}}
+	v := &view{Sort: "user", Limit: 20}
 	v.update(s)
 	want := []string{
 		"USAGE    USER  CLIENT-ID  LIMIT  RATE       THROTTLED  WAITING        TOTAL  MUTED",

@@ -41,7 +41,7 @@ func samples() (first, second sample) {
 
 func newView() *view {
 	first, second := samples()
-	v := &view{Options: Options{Sort: "use", Limit: 20, Interval: time.Second}}
+	v := &view{Sort: "use", Limit: 20, Interval: time.Second}
 	v.update(first)
 	v.update(second)
 	return v
@@ -103,7 +103,7 @@ s sort: use   / filter   p resume   q quit`},
 }
 
 func TestRenderBeforeFirstSample(t *testing.T) {
-	v := &view{Options: Options{Sort: "use", Limit: 20, Interval: time.Second}}
+	v := &view{Sort: "use", Limit: 20, Interval: time.Second}
 	want := []string{"waiting for the broker        every 1s", "", "s sort: use   / filter   p pause   q q"}
 	got := v.render(38, 3)
 	if diff := cmp.Diff(want, []string{got[0], strings.TrimRight(got[1], " "), got[2]}); diff != "" {
@@ -126,7 +126,7 @@ func TestDefaultEntityWithTrafficIsShown(t *testing.T) {
 	_, s := samples()
 	e := &s.quotas.Entities[2]
 	e.Quotas["produce"] = report.QuotaStatus{Enforced: true, Requests: 1}
-	v := &view{Options: Options{Limit: 1}, filter: "others"}
+	v := &view{Limit: 1, filter: "others"}
 	v.update(s)
 	if rows := v.report().Rows; len(rows) != 1 || *rows[0].User != "(others)" || v.counts.Entities != 4 {
 		t.Errorf("got rows %+v and counts %+v", rows, v.counts)

@@ -80,7 +80,7 @@ func (b *Backup) Tenants(context.Context) []*stored.Tenant { return b.image.Tena
 // logOf names a partition of a topic that Topics has returned.
 func (b *Backup) logOf(topic string, index int32) storage.Partition {
 	t, _ := b.image.Topic(topic)
-	return storage.Partition{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: index}, ID: t.ID}
+	return storage.Partition{Topic: topic, Partition: index, ID: t.ID}
 }
 
 // Describe implements Source. It leaves out the defaults, because those come from the broker's
@@ -122,7 +122,7 @@ func (b *Backup) Groups(ctx context.Context) (groups []Group, err error) {
 				offsets[client.TopicPartition{Topic: t.Name, Partition: key.Partition}] = offset
 			}
 		}
-		groups = append(groups, Group{Group: client.Group{Name: g.Group, Type: g.Type}, Offsets: offsets})
+		groups = append(groups, Group{Name: g.Group, Type: g.Type, Offsets: offsets})
 	}
 	return groups, nil
 }

@@ -66,7 +66,7 @@ func newRandomSource(rng *rand.Rand, topic string) *randomSource {
 		s.Partitions, s.batches, s.records = append(s.Partitions, p), append(s.batches, batches), append(s.records, records)
 	}
 	for offset := range s.Partitions[2].End + 2 {
-		g := Group{Group: client.Group{Name: fmt.Sprint(topic, "-at-", offset)}, Offsets: client.Offsets{}}
+		g := Group{Name: fmt.Sprint(topic, "-at-", offset), Offsets: client.Offsets{}}
 		for _, p := range s.Partitions {
 			g.Offsets[p.Key()] = offset
 		}

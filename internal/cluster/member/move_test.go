@@ -34,7 +34,7 @@ func TestMoveLastsFromTheLastAppendToTheLoad(t *testing.T) {
 		from.wantMoving(log, false, false) // it has a target, and still accepts appends
 
 		time.Sleep(9500*time.Millisecond - instant)
-		from.current.Stopping(storage.Partition{ID: log.Topic, TopicPartition: kafka.TopicPartition{Partition: log.Partition}})
+		from.current.Stopping(storage.Partition{ID: log.Topic, Partition: log.Partition})
 		from.wantMoving(log, true, false)
 		to.wantMoving(log, false, false)
 

@@ -170,7 +170,7 @@ func TestValidateAcceptsOptionalLZ4Fields(t *testing.T) {
 }
 
 func TestRecompressEnforcesMaxBytes(t *testing.T) {
-	for to := None; to < Zstd; to++ {
+	for to := range Zstd {
 		b, limits := jsonBatch(Zstd, 3000), recompressTo(to)
 		got, _, err := Validate(b, limits)
 		if err != nil {

@@ -39,12 +39,12 @@ func (b Batch) Keys(maxWindow int, visit func(Key)) error {
 // scanKeys calls use, possibly twice, with a scanner at the first record. w may be nil.
 func (b Batch) scanKeys(maxWindow int, w Waiter, use func(*keyScanner) error) error {
 	if b.Codec() == None {
-		return use(&keyScanner{scanner: scanner{chunk: b[HeaderSize:]}})
+		return use(&keyScanner{chunk: b[HeaderSize:]})
 	}
 	maxWindow = (&Limits{MaxWindow: maxWindow}).maxWindow()
 	return withDecoder(w, len(b), maxWindow, func(d *decoder) error {
 		d.open(b.Codec(), b[HeaderSize:])
-		return use(&keyScanner{scanner: scanner{more: d}, maxHead: maxWindow})
+		return use(&keyScanner{more: d, maxHead: maxWindow})
 	})
 }
 

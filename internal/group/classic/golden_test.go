@@ -59,7 +59,7 @@ func TestGolden(t *testing.T) {
 func runScript(t *testing.T, text string) string {
 	s := newScript(t)
 	var out strings.Builder
-	for _, block := range strings.Split(strings.TrimSpace(text), "\n\n") {
+	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		input, _, _ := strings.Cut(block, "\n----")
 		out.WriteString(input + "\n")
 		if strings.HasPrefix(input, "#") && !strings.Contains(input, "\n") {

@@ -26,7 +26,7 @@ func (t *topic) subscribersKey() string {
 }
 
 func (t *topic) unit(partition int32) epoch.Unit {
-	return epoch.Unit{Resource: epoch.Resource{Topic: t.ID}, Partition: partition}
+	return epoch.Unit{Topic: t.ID, Partition: partition}
 }
 
 // assignors return the partitions of each member.

@@ -17,7 +17,7 @@ func randomRack(r *rand.Rand) string {
 
 func randomMembers(r *rand.Rand) (members []*Member, all []int) {
 	for i := range 1 + r.IntN(9) {
-		members = append(members, &Member{Profile: epoch.Profile{Rack: randomRack(r)}})
+		members = append(members, &Member{Rack: randomRack(r)})
 		all = append(all, i)
 	}
 	return members, all
@@ -172,7 +172,7 @@ func TestRangeCopartitionsAcrossRacks(t *testing.T) {
 }
 
 func TestRangeFollowsMostLeaders(t *testing.T) {
-	members := []*Member{{Profile: epoch.Profile{Rack: "a"}}, {Profile: epoch.Profile{Rack: "b"}}}
+	members := []*Member{{Rack: "a"}, {Rack: "b"}}
 	var topics []topic
 	for id, racks := range [][]string{{"a", "b"}, {"b", "a"}, {"b", "a"}} {
 		topics = append(topics, topic{newTopic(id, 2, nil).Topic, []int{0, 1}, racks})

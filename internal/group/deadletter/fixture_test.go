@@ -236,7 +236,7 @@ func (n *node) acknowledge(name, topic string, ack int8) {
 	must(n.groups.ShareHeartbeat(ctx, now, name, &share.Heartbeat{MemberID: "m", Client: alice, Topics: []string{topic}}))
 	s, _, err := n.groups.BeginShare(now, name, &share.Request{MemberID: "m"})
 	check(err)
-	pos := &share.Position{Key: share.Key{Topic: n.topic(topic).ID}, LogStart: n.log(topic).Offsets().Start}
+	pos := &share.Position{Topic: n.topic(topic).ID, LogStart: n.log(topic).Offsets().Start}
 	check(s.Locate(ctx, now, []*share.Position{pos}))
 	end := n.log(topic).Offsets().End
 	scan := &share.Scan{From: pos.Offset, To: end, Batches: []share.Batch{{From: pos.Offset, To: end, Deliverable: true}}}

@@ -170,7 +170,7 @@ func (g *Group) track(id kafka.TopicID, name string, partitions int32) {
 		g.stateBytes += topicSize
 	}
 	for i := int32(len(t.partitions)); i < partitions; i++ {
-		t.partitions = append(t.partitions, partition{start: start, unsaved: unsaved{dirty: true}})
+		t.partitions = append(t.partitions, partition{start: start, dirty: true})
 		g.stateBytes += partitionSize
 		g.changed = append(g.changed, Key{id, i})
 	}

@@ -36,7 +36,7 @@ func (f *fixture) settle(clients []client) {
 
 func newClients(n int, topics ...string) (clients []client) {
 	for i := range n {
-		clients = append(clients, client{Heartbeat: Heartbeat{MemberID: fmt.Sprint(i), Topics: topics}})
+		clients = append(clients, client{MemberID: fmt.Sprint(i), Topics: topics})
 	}
 	return clients
 }

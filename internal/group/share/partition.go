@@ -154,7 +154,7 @@ func (p *partition) advance(start int64) {
 
 // reset drops all in-flight state and sets the start offset.
 func (p *partition) reset(start int64) {
-	*p = partition{start: start, freed: true, unsaved: unsaved{dirty: true, replaced: true}}
+	*p = partition{start: start, freed: true, dirty: true, replaced: true}
 }
 
 // truncate drops the state of the offsets from end on.

@@ -103,7 +103,7 @@ func (g *Group) newAssignor(members []*Member) *stickyAssignor {
 }
 
 func activeTask(subtopology string, partition int32) epoch.Unit {
-	return epoch.Unit{Resource: epoch.Resource{Subtopology: subtopology}, Partition: partition}
+	return epoch.Unit{Subtopology: subtopology, Partition: partition}
 }
 
 func (a *stickyAssignor) place(t *task, member int, role epoch.Role) {

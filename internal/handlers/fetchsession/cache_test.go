@@ -26,7 +26,7 @@ func TestEpochWraps(t *testing.T) {
 func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
 	const maxSessions = 1200
 	c, now := NewCache(nil, maxSessions*smallSession), time.Unix(1000, 0)
-	one := []Position{{Key: Key{Topic: "t"}}}
+	one := []Position{{Topic: "t"}}
 	for i := range maxSessions {
 		if c.Create(tenant.Owner{}, "", one, false, now) == 0 {
 			t.Fatalf("session %d was not created", i)
@@ -45,7 +45,7 @@ func TestFullCacheEvictsOnlyIdleSessions(t *testing.T) {
 
 func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 	c, now := NewCache(nil, sessionBytes+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
-	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
+	two := []Position{{Topic: "a"}, {Topic: "b"}}
 	id := c.Create(tenant.Owner{}, "", two, false, now)
 	if id == 0 {
 		t.Fatal("a session within the budget was not created")
@@ -64,7 +64,7 @@ func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 
 func TestIdleSessionsAreEvictedForMemory(t *testing.T) {
 	c, now := NewCache(nil, 2*smallSession), time.Unix(1000, 0)
-	two := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}}
+	two := []Position{{Topic: "a"}, {Topic: "b"}}
 	c.Create(tenant.Owner{}, "", two[:1], false, now)
 	c.Create(tenant.Owner{}, "", two[1:], false, now)
 	if c.Create(tenant.Owner{}, "", two, false, now.Add(evictionAge)) == 0 {
@@ -74,7 +74,7 @@ func TestIdleSessionsAreEvictedForMemory(t *testing.T) {
 
 func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 	alice, bob := tenant.Owner{User: "alice"}, tenant.Owner{User: "bob", ClientID: "id"}
-	one := []Position{{Key: Key{Topic: "t"}}}
+	one := []Position{{Topic: "t"}}
 	for name, tt := range map[string]struct{ sessions, ofAlice, ofBob int }{
 		"large": {1000, 899, 90}, // 90% of what the other has left
 		"small": {100, 89, 9},
@@ -103,7 +103,7 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 
 func TestRejectedSessionHoldsNothing(t *testing.T) {
 	c, now := NewCache(nil, sessionBytes+int64(len("bob"))+2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
-	three := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}, {Key: Key{Topic: "c"}}}
+	three := []Position{{Topic: "a"}, {Topic: "b"}, {Topic: "c"}}
 	if c.Create(tenant.Owner{User: "alice"}, "", three, false, now) != 0 {
 		t.Fatal("alice got a session above the budget")
 	}

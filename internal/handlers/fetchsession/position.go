@@ -56,7 +56,7 @@ func positionsOf(req *message.FetchRequest) []Position {
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			positions = append(positions, Position{
-				Key:         Key{Topic: t.Topic, TopicID: t.TopicID, Index: p.Partition},
+				Topic: t.Topic, TopicID: t.TopicID, Index: p.Partition,
 				LeaderEpoch: p.CurrentLeaderEpoch, Offset: p.FetchOffset, MaxBytes: p.PartitionMaxBytes,
 				HighWatermark: -1, LogStart: -1,
 			})

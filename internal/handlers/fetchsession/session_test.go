@@ -153,7 +153,7 @@ func TestEntriesStaySorted(t *testing.T) {
 			if found {
 				removed = append(removed, at)
 			} else {
-				added = append(added, &entry{Position: Position{Key: key}})
+				added = append(added, &entry{Key: key})
 			}
 		}
 		list = list.remove(removed).insert(added)

@@ -40,9 +40,9 @@ func TestWarningsOfManyPools(t *testing.T) {
 	var p Policy
 	for i := range 100_000 {
 		name := fmt.Sprint(i)
-		p.Pools = append(p.Pools, Pool{Name: name, Limits: tenant.DefaultLimits(), Selector: Selector{Users: []Pattern{"ops", Pattern(name)}}})
+		p.Pools = append(p.Pools, Pool{Name: name, Limits: tenant.DefaultLimits(), Users: []Pattern{"ops", Pattern(name)}})
 	}
-	p.Pools = append(p.Pools, Pool{Name: "last", Limits: tenant.DefaultLimits(), Selector: Selector{Users: []Pattern{"77"}, ClientIDs: []Pattern{"x*"}}})
+	p.Pools = append(p.Pools, Pool{Name: "last", Limits: tenant.DefaultLimits(), Users: []Pattern{"77"}, ClientIDs: []Pattern{"x*"}})
 	want := []string{`pool "last": all of its clients belong to the earlier pool "77"`}
 	if got := p.Warnings(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

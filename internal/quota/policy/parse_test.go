@@ -45,18 +45,16 @@ func TestParseExample(t *testing.T) {
 		Broker: Budget{Produce: 100 << 20, Fetch: 200 << 20},
 		Pools: []Pool{
 			{
-				Name: "analytics", Selector: Selector{Users: []Pattern{"bi", "etl-*"}}, Topics: []Pattern{"analytics.*"},
-				Limits: tenant.Limits{
-					Rates: Budget{Produce: 20 << 20, Burst: time.Minute}, Request: 50, Weight: 3,
-					Max: tenant.Amounts{
-						tenant.Storage: 200 << 30, tenant.Partitions: 2000, tenant.Groups: 500, tenant.TransactionalIDs: 1000,
-						tenant.Connections: 200,
-					},
+				Name: "analytics", Users: []Pattern{"bi", "etl-*"}, Topics: []Pattern{"analytics.*"},
+				Produce: 20 << 20, Burst: time.Minute, Request: 50, Weight: 3,
+				Max: tenant.Amounts{
+					tenant.Storage: 200 << 30, tenant.Partitions: 2000, tenant.Groups: 500, tenant.TransactionalIDs: 1000,
+					tenant.Connections: 200,
 				},
 			},
 			{
-				Name: "batch", Selector: Selector{ClientIDs: []Pattern{"batch-*"}},
-				Limits: tenant.Limits{Rates: Budget{Fetch: 10 << 20, Observe: true}, Weight: 1},
+				Name: "batch", ClientIDs: []Pattern{"batch-*"},
+				Fetch: 10 << 20, Observe: true, Weight: 1,
 			},
 		},
 		Topics: []Topic{{"logs.*", Budget{Produce: 10 << 20}}},

@@ -140,12 +140,10 @@ func (t *Counter) Status(c bucket.Clock, now int64) Traffic {
 	s := Traffic{
 		Bytes: total[unitsCount], Rate: rates[unitsCount],
 		ExcessBytes: total[excessCount], ExcessRate: rates[excessCount],
-		Throttling: Throttling{
-			ThrottledShare:    min(rates[mutedNanosCount]/1e9, 1),
-			ThrottledSeconds:  float64(total[mutedNanosCount]) / 1e9,
-			ThrottledRequests: t.throttled,
-			MutedConnections:  t.muted,
-		},
+		ThrottledShare:    min(rates[mutedNanosCount]/1e9, 1),
+		ThrottledSeconds:  float64(total[mutedNanosCount]) / 1e9,
+		ThrottledRequests: t.throttled,
+		MutedConnections:  t.muted,
 	}
 	if t.throttled > 0 {
 		s.LastThrottledAt = new(c.Time(t.throttledAt))

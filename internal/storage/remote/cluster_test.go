@@ -155,7 +155,7 @@ func (n *node) count(method objecttest.Method) *atomic.Int64 {
 func (n *node) walObjects() int { return len(n.c.bucket.Names(wal.ObjectPrefix + n.name + "/")) }
 
 func partition(index int32) storage.Partition {
-	return storage.Partition{TopicPartition: kafka.TopicPartition{Topic: "orders", Partition: index}, ID: kafka.TopicID{1}}
+	return storage.Partition{Topic: "orders", Partition: index, ID: kafka.TopicID{1}}
 }
 
 // assign begins a new epoch of a log.

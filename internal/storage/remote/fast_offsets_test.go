@@ -17,7 +17,7 @@ import (
 
 // ownShard acquires a group log.
 func (n *node) ownShard(index int32) storage.Log {
-	p := storage.Partition{TopicPartition: kafka.TopicPartition{Topic: "__kaasd_groups", Partition: index}, ID: kafka.TopicID{15: 2}}
+	p := storage.Partition{Topic: "__kaasd_groups", Partition: index, ID: kafka.TopicID{15: 2}}
 	l, err := n.Acquire(n.c.Context(), n.c.assign(p))
 	n.c.must(err)
 	return l

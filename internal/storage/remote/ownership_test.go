@@ -179,7 +179,7 @@ func TestReleaseAcknowledgesPendingAppends(t *testing.T) {
 
 func TestCoordinatorLogFailsWaitAfterRelease(t *testing.T) {
 	simulate(t, func(c *cluster) {
-		n, p := c.start(), storage.Partition{TopicPartition: kafka.TopicPartition{Topic: kafka.InternalPrefix + "groups"}, ID: kafka.TopicID{2}}
+		n, p := c.start(), storage.Partition{Topic: kafka.InternalPrefix + "groups", ID: kafka.TopicID{2}}
 		l, err := n.Acquire(c.Context(), c.assign(p))
 		c.must(err)
 		c.commit(l, "a")

@@ -23,7 +23,7 @@ type block struct {
 }
 
 func newBlock(incarnation string, object int64, e wal.Extent) *block {
-	return &block{Block: spool.Block{Incarnation: incarnation, Object: object, Extent: e}}
+	return &block{Incarnation: incarnation, Object: object, Extent: e}
 }
 
 // entry locates one batch.

@@ -39,7 +39,7 @@ func (l *Log) PrepareTxn(producerID int64) (int64, error) {
 func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
 	defer fatal.OnPanic()
 	b := record.NewMarker(m.ProducerID, m.ProducerEpoch, record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}, now.UnixMilli())
-	a, err := l.append(&appendOp{batch: b, now: now, marker: &m, AppendOptions: storage.AppendOptions{UseReserve: true}})
+	a, err := l.append(&appendOp{batch: b, now: now, marker: &m, UseReserve: true})
 	if err == nil && m.Decided && !a.Duplicate && l.lockReady() == nil {
 		defer l.mu.Unlock()
 		l.producers.Reveal(a.NextOffset)

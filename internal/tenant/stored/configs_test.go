@@ -48,8 +48,8 @@ func shopSet(t *testing.T) *Set {
 func TestLimitsHaveThePolicysUnits(t *testing.T) {
 	s := mustEdit(t, nil, "a.users= [ a , b, a ] ;a.produce=20MiB;a.fetch=1000;a.burst=10s;a.request=50%;a.weight=3;a.mode=observe;"+
 		"a.max_storage=2GiB;a.max_partitions=4;a.max_groups=5;a.max_transactional_ids=6;a.max_connections=7").Next
-	want := tenant.Limits{Request: 50, Weight: 3}
-	want.Rates = tenant.Rates{Produce: 20 << 20, Fetch: 1000, Burst: 10 * time.Second, Observe: true}
+	want := tenant.Limits{Request: 50, Weight: 3,
+		Rates: tenant.Rates{Produce: 20 << 20, Fetch: 1000, Burst: 10 * time.Second, Observe: true}}
 	want.Max[tenant.Storage] = 2 << 30
 	want.Max[tenant.Partitions] = 4
 	want.Max[tenant.Groups] = 5
@@ -66,29 +66,29 @@ func TestLimitsHaveThePolicysUnits(t *testing.T) {
 func TestInvalidEditsNameTheKeyAndTheCause(t *testing.T) {
 	s := shopSet(t)
 	for text, want := range map[string]string{
-		"Bank.users=b":                            "kaasd.tenant.Bank.users: the tenant name",
-		"a.b.users=b":                             "kaasd.tenant.a.b.users: the tenant name",
-		"users=b":                                 "kaasd.tenant.users: unknown config",
-		"bank.produce=1MiB":                       "kaasd.tenant.bank.users: a tenant needs users",
-		"shop.users":                              "kaasd.tenant.shop.users: a tenant needs users",
-		"shop.prodcue=1MiB":                       "kaasd.tenant.shop.prodcue: unknown key",
-		"shop.prodcue":                            "kaasd.tenant.shop.prodcue: unknown key",
-		"shop.status={}":                          "kaasd.tenant.shop.status: the status is read-only",
-		"shop.produce=fast":                       `kaasd.tenant.shop.produce: invalid value "fast"`,
-		"shop.produce=":                           `kaasd.tenant.shop.produce: invalid value ""`,
-		"shop.max_groups=-1":                      "kaasd.tenant.shop.max_groups: invalid value",
-		"shop.access=all":                         "kaasd.tenant.shop.access: expected full or acl",
-		"shop.admins=bob":                         `kaasd.tenant.shop.admins: "bob" is not a member`,
-		"shop.admins=shop.*":                      "name each admin in full",
-		"shop.prefix":                             "kaasd.tenant.shop.admins: a tenant with admins needs a prefix",
-		"shop.prefix=shop.*":                      `without "*"`,
-		"shop.prefix=a b":                         "must have 1 to 128 letters",
-		"shop.prefix=_":                           "could match the internal topic",
-		"shop.prefix=..consumer":                  "could match the internal topic",
-		"bank.users=User:b":                       `without "User:"`,
-		"bank.users=b*k":                          "only at the end",
-		"bank.users=b\u200b":                      "invisible character",
-		"bank.users=CN=b,O=x":                     "ssl.principal.mapping.rules",
+		"Bank.users=b":           "kaasd.tenant.Bank.users: the tenant name",
+		"a.b.users=b":            "kaasd.tenant.a.b.users: the tenant name",
+		"users=b":                "kaasd.tenant.users: unknown config",
+		"bank.produce=1MiB":      "kaasd.tenant.bank.users: a tenant needs users",
+		"shop.users":             "kaasd.tenant.shop.users: a tenant needs users",
+		"shop.prodcue=1MiB":      "kaasd.tenant.shop.prodcue: unknown key",
+		"shop.prodcue":           "kaasd.tenant.shop.prodcue: unknown key",
+		"shop.status={}":         "kaasd.tenant.shop.status: the status is read-only",
+		"shop.produce=fast":      `kaasd.tenant.shop.produce: invalid value "fast"`,
+		"shop.produce=":          `kaasd.tenant.shop.produce: invalid value ""`,
+		"shop.max_groups=-1":     "kaasd.tenant.shop.max_groups: invalid value",
+		"shop.access=all":        "kaasd.tenant.shop.access: expected full or acl",
+		"shop.admins=bob":        `kaasd.tenant.shop.admins: "bob" is not a member`,
+		"shop.admins=shop.*":     "name each admin in full",
+		"shop.prefix":            "kaasd.tenant.shop.admins: a tenant with admins needs a prefix",
+		"shop.prefix=shop.*":     `without "*"`,
+		"shop.prefix=a b":        "must have 1 to 128 letters",
+		"shop.prefix=_":          "could match the internal topic",
+		"shop.prefix=..consumer": "could match the internal topic",
+		"bank.users=User:b":      `without "User:"`,
+		"bank.users=b*k":         "only at the end",
+		"bank.users=b\u200b":     "invisible character",
+		"bank.users=CN=b,O=x":    "ssl.principal.mapping.rules",
 		"bank.users=" + strings.Repeat("b", 9000): "the maximum is 8192",
 		"bank.users=shop.app":                     `kaasd.tenant.bank.users: "shop.app" overlaps "shop.*" of tenant "shop"`,
 		"bank.users=s*":                           `kaasd.tenant.bank.users: "s*" overlaps`,

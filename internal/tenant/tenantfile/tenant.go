@@ -20,8 +20,7 @@ func ParseChange(old *stored.Tenant, keys map[string]string) (*stored.Tenant, er
 }
 
 func withBareKey(t *stored.Tenant, err error) (*stored.Tenant, error) {
-	var invalid *stored.KeyError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*stored.KeyError](err); ok {
 		return nil, invalid
 	}
 	return t, err

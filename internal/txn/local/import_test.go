@@ -38,7 +38,7 @@ func TestImportedTransactionsEndTheirOwnOffsets(t *testing.T) {
 	for _, decided := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			n, ctx := newNode(t), t.Context()
-			topics := []group.Topic{{ID: topicID, Partitions: []group.Partition{{Committed: group.Committed{Offset: 7}}}}}
+			topics := []group.Topic{{ID: topicID, Partitions: []group.Partition{{Offset: 7}}}}
 			request := &group.CommitRequest{Generation: -1, Topics: topics}
 			for range 20 {
 				n.want(n.groups.Commit(ctx, time.Now(), "other", request), kafka.NoError)

@@ -37,7 +37,7 @@ func (l Participants) Recover(ctx context.Context, c *txn.Coordinator, lostWrite
 func (l Participants) openTxns(logger *zap.Logger) (open []txn.OpenTxn) {
 	for name, producers := range l.Groups("").OpenTxns() { // one coordinator has all groups
 		for _, p := range producers {
-			open = append(open, txn.OpenTxn{Participant: txn.Participant{Group: name}, Producer: p})
+			open = append(open, txn.OpenTxn{Group: name, Producer: p})
 		}
 	}
 	for _, unstable := range l.Partitions.Unstable() {

@@ -134,7 +134,7 @@ func TestMarkersAreFencedByTheEpochOfTheirShard(t *testing.T) {
 	s := new(fakeBroker).server(t)
 	s.View = epochPerShard{}
 	s.Register(node)
-	d := txn.Decision{Targets: []txn.Target{{Participant: txn.Participant{Group: "g"}}}}
+	d := txn.Decision{Targets: []txn.Target{{Group: "g"}}}
 	for shard, want := range map[int32]kafka.Code{1: kafka.NoError, 2: kafka.TransactionCoordinatorFenced} {
 		err := Router{Node: node, View: s.View}.Participants(shard).WriteMarkers(t.Context(), d, 1)
 		if kafka.CodeOf(err) != want {

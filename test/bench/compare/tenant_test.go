@@ -157,7 +157,7 @@ type replayer struct {
 }
 
 func newReplayer(b *testing.B, br *broker, length time.Duration) replayer {
-	r := replayer{tenant: tenant{broker: br, user: "replayer", perSecond: float64(*replayMB) * 1e6 / recordBytes}}
+	r := replayer{broker: br, user: "replayer", perSecond: float64(*replayMB) * 1e6 / recordBytes}
 	r.records = int(r.perSecond * length.Seconds())
 	r.create(b)
 	t := &target{broker: br, topic: r.topic(), workload: workload{partitions: tenantPartitions, fillBatch: 64 * kib}}

@@ -196,8 +196,8 @@ func (load memoryLoad) apply(t testing.TB, c *container.Container, address strin
 		all = append(all, container.Clients{ID: container.Rival, Connections: load.fleet, Batch: container.Batch(t, "none", 900, 925)})
 	}
 	running := container.StartLoad(t, address, config, all...)
-	got := outcome{results: running.Measure(5 * time.Second)}
-	got.Stats = c.Stats()
+	got := outcome{results: running.Measure(5 * time.Second),
+		Stats: c.Stats()}
 	running.Stop()
 	t.Log(got)
 	return got

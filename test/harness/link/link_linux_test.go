@@ -27,7 +27,7 @@ func TestDelayRateLossAndOutage(t *testing.T) {
 		"outage":           {interval: 2 * time.Millisecond, outage: 599 * time.Millisecond, least: 700, most: 700},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l := &Link{Options: Options{RoundTrip: 80 * time.Millisecond, Mbit: 12, Loss: tt.loss}}
+			l := &Link{RoundTrip: 80 * time.Millisecond, Mbit: 12, Loss: tt.loss}
 			go l.Outage(tt.outage)
 			synctest.Wait()
 			from, sender := io.Pipe()
@@ -72,7 +72,7 @@ func TestSeparateConnectionsShareNothing(t *testing.T) {
 		}()
 		start := time.Now()
 		got := make(departures, 100)
-		(&Link{Options: Options{Mbit: 0.12, Separate: true}}).carry(from, got)
+		(&Link{Mbit: 0.12, Separate: true}).carry(from, got)
 		if took := time.Since(start); len(got) != 2*17 || took != 1700*time.Millisecond {
 			t.Errorf("%d packets arrived in %v, want 17 of each connection in 1.7s", len(got), took)
 		}

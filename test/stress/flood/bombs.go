@@ -95,12 +95,10 @@ func metadata(run *attackRun) {
 	const topics = 200_000
 	req := &message.MetadataRequest{}
 	for i := range topics {
-		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: ptr(fmt.Sprintf("no-such-topic-%d", i))})
+		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: new(fmt.Sprintf("no-such-topic-%d", i))})
 	}
 	run.sendFrames(16, run.plain, [][]byte{must(encode(kafka.KeyMetadata, 9, req))})
 }
-
-func ptr[T any](v T) *T { return &v }
 
 // must panics on errors that can only be bugs in this program.
 func must[T any](v T, err error) T {

@@ -79,19 +79,19 @@ func TestSink(t *testing.T) {
 
 func TestReportChecksLimits(t *testing.T) {
 	at := func(wait time.Duration, rssGrowth, held int64) measurement {
-		return measurement{counts: counts{Held: held}, latencies: latencies{All: []time.Duration{wait}}, rssGrowth: rssGrowth}
+		return measurement{Held: held, latencies: latencies{All: []time.Duration{wait}}, rssGrowth: rssGrowth}
 	}
-	r := report{options: options{maxLatency: 100 * ms, memory: 200 << 20}}
-	r.add(outcome{attack: attack{name: "silence"}, sink: at(ms, 0, 10_000), broker: at(2*ms, 80_000_000, 10_000)})
+	r := report{maxLatency: 100 * ms, memory: 200 << 20}
+	r.add(outcome{name: "silence", sink: at(ms, 0, 10_000), broker: at(2*ms, 80_000_000, 10_000)})
 	if r.perConnection != 8000 || len(r.errs) != 0 {
 		t.Errorf("got %d bytes per connection and errors %v, want 8000 and none", r.perConnection, r.errs)
 	}
-	r.add(outcome{attack: attack{name: "held"}, sink: at(ms, 0, 10_000), broker: at(100*ms, 250<<20, 10_000)})
+	r.add(outcome{name: "held", sink: at(ms, 0, 10_000), broker: at(100*ms, 250<<20, 10_000)})
 	if len(r.errs) != 0 {
 		t.Errorf("within the limits: got errors %v", r.errs)
 	}
-	r.add(outcome{attack: attack{name: "slow"}, sink: at(100*ms, 0, 0), broker: at(101*ms, 0, 0)})
-	r.add(outcome{attack: attack{name: "large"}, sink: at(ms, 0, 0), broker: at(ms, 201<<20, 0)})
+	r.add(outcome{name: "slow", sink: at(100*ms, 0, 0), broker: at(101*ms, 0, 0)})
+	r.add(outcome{name: "large", sink: at(ms, 0, 0), broker: at(ms, 201<<20, 0)})
 	if len(r.errs) != 2 || r.err() == nil {
 		t.Errorf("got %v, want two errors", r.errs)
 	}

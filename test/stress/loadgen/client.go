@@ -40,7 +40,7 @@ type bucket struct {
 
 func parseBucket(text string) bucket {
 	b := bucket{name: text}
-	for _, c := range strings.Split(text, ",") {
+	for c := range strings.SplitSeq(text, ",") {
 		b.clients = append(b.clients, parseClient(c))
 	}
 	return b
@@ -49,7 +49,7 @@ func parseBucket(text string) bucket {
 // parseEntity parses TYPE=NAME,... A type without a name is the default entity.
 func parseEntity(text string) []message.AlterClientQuotasEntity {
 	var parts []message.AlterClientQuotasEntity
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		kind, name, named := strings.Cut(part, "=")
 		p := message.AlterClientQuotasEntity{EntityType: kind}
 		if named {

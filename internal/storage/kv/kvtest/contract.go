@@ -167,10 +167,10 @@ func testWatch(t *testing.T, s kv.Store) {
 	}
 	equal(t, "events", got, [][]kv.Event{
 		{
-			{Entry: kv.Entry{Key: "w/b", Value: one, Created: start + 1, Modified: start + 1}},
-			{Entry: kv.Entry{Key: "w/old", Modified: start + 1}, Deleted: true},
+			{Key: "w/b", Value: one, Created: start + 1, Modified: start + 1},
+			{Key: "w/old", Modified: start + 1, Deleted: true},
 		},
-		{{Entry: kv.Entry{Key: "w/b", Value: two, Created: start + 1, Modified: start + 3}}},
+		{{Key: "w/b", Value: two, Created: start + 1, Modified: start + 3}},
 	})
 }
 
@@ -202,7 +202,7 @@ func testExpiry(t *testing.T, s kv.Store) {
 	check(t, s.Renew(t.Context(), l))
 	for events, err := range s.Watch(t.Context(), "", written) {
 		check(t, err)
-		equal(t, "events", events, []kv.Event{{Entry: kv.Entry{Key: "a", Modified: written + 1}, Deleted: true}})
+		equal(t, "events", events, []kv.Event{{Key: "a", Modified: written + 1, Deleted: true}})
 		break
 	}
 	if got := time.Since(renewed); got < ttl {

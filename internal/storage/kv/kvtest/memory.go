@@ -96,7 +96,7 @@ func (m *Memory) put(op kv.Op) kv.Event {
 func (m *Memory) remove(keys ...string) (events []kv.Event) {
 	for _, key := range keys {
 		delete(m.items, key)
-		events = append(events, kv.Event{Entry: kv.Entry{Key: key, Modified: m.revision + 1}, Deleted: true})
+		events = append(events, kv.Event{Key: key, Modified: m.revision + 1, Deleted: true})
 	}
 	return events
 }

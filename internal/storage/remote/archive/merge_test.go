@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/test/soak"
 )
@@ -43,7 +42,7 @@ func (l *mergedLog) checkpoint(size int64) (merges []int64) {
 // mergedLogs returns the logs that one of three brokers leads.
 func mergedLogs(count int, ownTopics bool, random *rand.Rand) []mergedLog {
 	logs := make([]mergedLog, count)
-	p := storage.Partition{TopicPartition: kafka.TopicPartition{Topic: "orders"}}
+	p := storage.Partition{Topic: "orders"}
 	for i := range logs {
 		if i == 0 || ownTopics {
 			binary.BigEndian.PutUint64(p.ID[:], random.Uint64())
@@ -126,6 +125,6 @@ func TestLargeSegmentsDoNotStrandAWaitingMerge(t *testing.T) {
 
 func TestCoordinatorLogsMergeAtOnce(t *testing.T) {
 	for shard := range int32(4) {
-		equal(t, "phase", mergePhase(storage.Partition{TopicPartition: kafka.TopicPartition{Topic: "__kaasd_groups", Partition: shard}}), 0)
+		equal(t, "phase", mergePhase(storage.Partition{Topic: "__kaasd_groups", Partition: shard}), 0)
 	}
 }

@@ -165,7 +165,7 @@ func decodeDirectories(raw []byte) (list []Directory, err error) {
 		d := Directory{Number: int64(binary.BigEndian.Uint64(fields))}
 		position := int64(binary.BigEndian.Uint32(fields[8:]))
 		err := split(entries, entryFields, func(fields, runs []byte) error {
-			b := Block{Extent: Extent{Position: position, CRC: binary.BigEndian.Uint32(fields)}}
+			b := Block{Position: position, CRC: binary.BigEndian.Uint32(fields)}
 			err := split(runs, runFields, b.decodeRun)
 			d.Blocks, position = append(d.Blocks, b), position+b.Size
 			return err

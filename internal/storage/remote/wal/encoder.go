@@ -32,7 +32,7 @@ type Object struct {
 // Encode returns the next object. Nothing may be added to b afterwards.
 func (e *Encoder) Encode(b *Buffer) *Object {
 	e.last++
-	o := &Object{Directory: Directory{Number: e.last}, parts: make([][]byte, 1, 1+len(b.batches)+len(b.pages))}
+	o := &Object{Number: e.last, parts: make([][]byte, 1, 1+len(b.batches)+len(b.pages))}
 	slices.SortFunc(b.batches, compareBatches)
 	var block *Block
 	for i, batch := range b.batches {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -225,9 +226,7 @@ func (w *Writer) Seal() map[Log]int64 {
 	needs := map[Log]int64{}
 	for _, f := range w.used {
 		f.closed = true
-		for log, next := range f.needs {
-			needs[log] = next
-		}
+		maps.Copy(needs, f.needs)
 	}
 	return needs
 }

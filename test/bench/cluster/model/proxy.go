@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"time"
@@ -19,9 +20,7 @@ func (d *Delays) Intercept(w http.ResponseWriter, r *http.Request, store http.Ha
 		delay = d.Get(int64(response.Body.Len()))
 	}
 	time.Sleep(delay - time.Since(start))
-	for name, values := range response.Header() {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), response.Header())
 	w.WriteHeader(response.Code)
 	_, _ = response.Body.WriteTo(w) // the broker cancels the loser of two racing uploads
 }

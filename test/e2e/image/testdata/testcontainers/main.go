@@ -5,10 +5,11 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"net/netip"
 	"os"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/go-connections/nat"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/network"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/modules/kafka"
 )
@@ -16,7 +17,7 @@ import (
 func main() {
 	ctx := context.Background()
 	c, err := kafka.Run(ctx, os.Args[1], testcontainers.WithHostConfigModifier(func(h *container.HostConfig) {
-		h.PortBindings = nat.PortMap{"9093/tcp": {{HostIP: "127.0.0.1"}}}
+		h.PortBindings = network.PortMap{network.MustParsePort("9093/tcp"): {{HostIP: netip.MustParseAddr("127.0.0.1")}}}
 	}))
 	if err != nil {
 		log.Fatal(err)
