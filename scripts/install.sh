@@ -66,13 +66,13 @@ download node node_modules "$root/scripts/clients/node/package.json" "$(node --v
 
 jars kafka 4.0.0 scripts/tools
 jars kafka-connect 4.0.0 test/e2e/apps/testdata/connect
-# python_packages DIRECTORY PYTHON_VERSION ARGS...
-python_packages() { "$cache/venv/bin/python" -m pip install -q --disable-pip-version-check --target "$1" "${@:3}"; }
-download kafka-python-2 python_packages "$python_version" 'kafka-python==2.0.2'
-# The last with a wheel for Python 3.11 and none for 3.12: later ones build it.
-download librdkafka-2.0 python_packages "$python_version" 'confluent-kafka==2.0.2'
+# old_clients DIRECTORY REQUIREMENTS. The Java is for kafka-clients 3.6, which cannot use SASL from Java 23 on.
+old_clients() {
+  conda_packages "$1" python=3.11 pip openjdk=17
+  "$1/bin/python" -m pip install -q --disable-pip-version-check --root-user-action ignore -r "$2"
+}
+download old-clients old_clients "$root/scripts/tools/old-clients.txt"
 download oidc python_environment "$root/scripts/tools/oidc.txt" "$python_version"
-[ -z "${SOAK:-}" ] || download lag-monitor python_packages "$python_version" -r "$root/scripts/tools/lag-monitor.txt"
 download browser node_modules "$root/test/e2e/monitoring/browser/package.json" "$(node --version)"
 download kubernetes conda_packages --file "$root/scripts/tools/kubernetes.txt"
 download compose conda_packages --file "$root/scripts/tools/compose.txt"

@@ -60,6 +60,6 @@ check '*.sh .ci/run .ci/full .ci/check-passed' shellcheck -x -P SCRIPTDIR
 check '.github/workflows' go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 check '*.py' ruff check --quiet --no-cache
 check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"
-check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$jars/*:$flink_jars/*"
+check '*.java' javac --release 25 -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$jars/*:$flink_jars/*"
 check '*.js *.mjs' eslint --config "$cache/lint-node/eslint.config.mjs"
-check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2023 --module es2022 --moduleResolution bundler
+check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2025 --module es2022 --moduleResolution bundler

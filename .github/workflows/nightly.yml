@@ -29,7 +29,14 @@ jobs:
           cache: false # its key is the same for all jobs, which compile with different flags
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11" # the oldest librdkafka client has no wheel for later versions
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.suite != 'race'
       - name: Cache Go's modules and compiled packages

@@ -16,7 +16,7 @@ for version in 3.6.2 3.9.2 4.0.0 4.4.0; do
   classes=$cache/clients/java-$version
   [ "$classes/Client.class" -nt "$source" ] && continue
   mkdir -p "$classes"
-  javac -d "$classes" -cp "$cache/kafka-clients-$version/*" "$source"
+  javac --release 17 -d "$classes" -cp "$cache/kafka-clients-$version/*" "$source"
 done
 
 # The other Java programs of the tests. Flink's has jars of its own.

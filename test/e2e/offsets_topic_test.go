@@ -74,9 +74,8 @@ func TestLagMonitorReadsOffsetsTopic(t *testing.T) {
 
 			address := harness.FreeAddress()
 			_, port, _ := net.SplitHostPort(address)
-			cmd := harness.Command(harness.Cache("venv", "bin", "python"), "-c", lagMonitor, "-b", b.Address, "-p", port, "--from-start",
+			cmd := harness.Command(harness.Cache("old-clients", "bin", "python"), "-c", lagMonitor, "-b", b.Address, "-p", port, "--from-start",
 				"--high-water-interval=3600", "--low-water-interval=3600")
-			cmd.Env = append(cmd.Env, "PYTHONPATH="+harness.Cache("lag-monitor"))
 			monitor, err := harness.Start(cmd)
 			b.must(err)
 			t.Cleanup(monitor.Kill)

@@ -5,8 +5,8 @@ const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = library('kafkaj
 
 CompressionCodecs[CompressionTypes.Snappy] = library('kafkajs-snappy')
 CompressionCodecs[CompressionTypes.LZ4] = new (library('kafkajs-lz4'))().codec
-const zstd = library('@mongodb-js/zstd')
-CompressionCodecs[CompressionTypes.ZSTD] = () => ({ compress: encoder => zstd.compress(encoder.buffer), decompress: zstd.decompress })
+const zlib = require('node:zlib')
+CompressionCodecs[CompressionTypes.ZSTD] = () => ({ compress: encoder => zlib.zstdCompressSync(encoder.buffer), decompress: zlib.zstdDecompressSync })
 
 const NAME = 'kafkajs'
 const TYPES = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD }

@@ -1,2 +1,2 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion><groupId>kaasd</groupId><artifactId>testcontainers</artifactId><version>1</version><packaging>pom</packaging>
-<dependencies><dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers-kafka</artifactId><version>2.0.2</version></dependency></dependencies></project>
+<dependencies><dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers-kafka</artifactId><version>2.0.5</version></dependency></dependencies></project>
