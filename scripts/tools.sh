@@ -23,6 +23,7 @@ check() {
 piped() {
   local name="$v: $1" pattern=$2 out
   shift 2
+  local java_options=("${java_options[@]}" --enable-native-access=ALL-UNNAMED -Xlog:cds=off:stderr) # for the codecs
   out=$(tool "$v" "$@" 2>&1)
   judge works "$name" "$pattern" $? "$1" "$out"
 }
