@@ -27,9 +27,9 @@ func Cache(elem ...string) string {
 // KafkaClassPath returns the class path of Apache Kafka's broker and tools.
 func KafkaClassPath() string { return Cache("kafka-"+KafkaVersion, "*") }
 
-// QuickJVM holds the JVM options that favor startup time over throughput.
+// QuickJVM holds the JVM options that favor startup time over throughput. The codecs need native access.
 var QuickJVM = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:CICompilerCount=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-	"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
+	"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "--enable-native-access=ALL-UNNAMED"}
 
 // ServerJVM holds the heap and collector options of kafka-server-start.sh. Use it
 // for benchmarks.
