@@ -3,6 +3,7 @@ package certificate
 import (
 	"bytes"
 	"crypto"
+	"crypto/sha1"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 
 const (
 	jceksMagic = "\xce\xce\xce\xce"
+
+	// The digest that ends a store is of the password, this text and all bytes before it.
+	jksDigestSalt = "Mighty Aphrodite"
 
 	convertToPKCS12 = "convert with keytool -importkeystore -srckeystore FILE -destkeystore store.p12 -deststoretype PKCS12"
 )
@@ -46,14 +50,19 @@ func openJKS(data []byte, password, setting string) (keystore.KeyStore, error) {
 	if err != nil {
 		return store, err
 	}
-	switch err := store.Load(bytes.NewReader(data), encoded); {
+	rest := bytes.NewReader(data)
+	switch err := store.Load(rest, encoded); {
 	case err == nil:
+		return store, nil
 	case err.Error() != "got invalid digest": // the library has no sentinel error
 		return store, fmt.Errorf("the JKS store is truncated or corrupt: %w", err)
 	case password != "":
 		return store, passwordError("JKS store", password, setting)
 	}
-	return store, nil
+	// The library cannot skip the check, so it gets the digest of an empty password.
+	entries := data[:len(data)-rest.Len()-sha1.Size]
+	digest := sha1.Sum(slices.Concat([]byte(jksDigestSalt), entries))
+	return store, store.Load(bytes.NewReader(slices.Concat(entries, digest[:])), nil)
 }
 
 // jksKeyPair returns the only private key of a store and its chain.

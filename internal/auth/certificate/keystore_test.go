@@ -78,6 +78,13 @@ func TestTrustStores(t *testing.T) {
 	}
 }
 
+func TestTrustStoreWithoutPasswordMayEndInANewline(t *testing.T) {
+	certs, err := trustedCertificates(append(readStore(t, "truststore.jks"), '\n'), "")
+	if err != nil || len(certs) != 1 || certs[0].Subject.CommonName != "ca" {
+		t.Errorf("got %d certificates, %v, want that of the CA", len(certs), err)
+	}
+}
+
 func TestKeyStoreErrors(t *testing.T) {
 	for _, test := range []struct{ file, password, want string }{
 		{"keystore.p12", "", "the PKCS12 store requires a password (set ssl.keystore.password)"},
