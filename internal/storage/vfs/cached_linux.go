@@ -1,6 +1,10 @@
 package vfs
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 var _ PageCache = osFile{}
 
@@ -20,4 +24,25 @@ func (f osFile) Cached(pos int64) (cached, known bool) {
 	var one [1]byte
 	_, err := unix.Preadv2(int(f.Fd()), [][]byte{one[:]}, pos, unix.RWF_NOWAIT)
 	return err == nil, err == nil || err == unix.EAGAIN
+}
+
+// ReadDirect uses O_DIRECT, or the page cache on a file system without it.
+func (f osFile) ReadDirect(block []byte, pos int64) (int, error) {
+	direct, err := os.OpenFile(f.Name(), os.O_RDONLY|unix.O_DIRECT, 0)
+	if err != nil {
+		return f.ReadAt(block, pos)
+	}
+	defer direct.Close()
+	aligned, err := unix.Mmap(-1, 0, len(block), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	if err != nil {
+		return 0, os.NewSyscallError("mmap", err)
+	}
+	defer func() { _ = unix.Munmap(aligned) }()
+	// ReadAt would follow a short read with one that is not aligned.
+	var n int
+	err = fileCall("read", osFile{direct}, func(fd int) (err error) {
+		n, err = unix.Pread(fd, aligned, pos)
+		return err
+	})
+	return copy(block, aligned[:max(n, 0)]), err
 }

@@ -3,9 +3,11 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -15,8 +17,9 @@ var ErrCut = errors.New("simulated file system crash")
 // Crash is an in-memory file system for crash tests. It records mutating calls, can fail
 // or crash at any of them, and tracks which data is durable.
 type Crash struct {
-	mem *memory
-	dir string // recorded paths are relative to this
+	mem   *memory
+	dir   string // recorded paths are relative to this
+	boots int    // power cuts so far
 
 	mu    sync.Mutex
 	calls []string
@@ -25,6 +28,10 @@ type Crash struct {
 	cut   bool
 	fault func(call string) error
 	free  int64
+
+	capacity int64         // see Fill; 0 for no limit
+	flush    *FailedFlush  // see FailFlush
+	hang     chan struct{} // see Hang
 }
 
 // NewCrash returns a file system that contains the empty directory dir.
@@ -54,6 +61,25 @@ func (c *Crash) Fail(fault func(call string) error) {
 	c.fault = fault
 }
 
+// Hang makes all mutating calls wait until resume is called.
+func (c *Crash) Hang() (resume func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hang := make(chan struct{})
+	c.hang = hang
+	return sync.OnceFunc(func() { close(hang) })
+}
+
+// Cut makes this moment the crash point.
+func (c *Crash) Cut() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cut = true
+}
+
+// BootID stands in for the function of that name. Only a power cut changes it.
+func (c *Crash) BootID() string { return fmt.Sprint("boot-", c.boots) }
+
 // SetFree sets the result of Free and Total.
 func (c *Crash) SetFree(bytes int64) {
 	c.mu.Lock()
@@ -78,6 +104,11 @@ func (c *Crash) mutate(format string, args ...any) (keep int, err error) {
 	}
 	call := fmt.Sprintf(format, args...)
 	c.mu.Lock()
+	if hang := c.hang; hang != nil {
+		c.mu.Unlock()
+		<-hang
+		c.mu.Lock()
+	}
 	defer c.mu.Unlock()
 	if c.cut {
 		return 0, ErrCut
@@ -197,12 +228,18 @@ func (c *Crash) MkdirAll(name string) error {
 	if _, err := c.mutate("mkdir %s", name); err != nil {
 		return err
 	}
+	if err := c.checkSpace(name, BlockSize); err != nil {
+		return err
+	}
 	return c.mem.MkdirAll(name)
 }
 
 // SyncDir implements FS.
 func (c *Crash) SyncDir(name string) error {
 	if _, err := c.mutate("syncdir %s", name); err != nil {
+		return err
+	}
+	if err := c.flushDisk(name); err != nil {
 		return err
 	}
 	return c.mem.SyncDir(name)
@@ -228,11 +265,18 @@ func (c *Crash) Locked(name string) error {
 func (c *Crash) Free(string) (int64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.capacity > 0 {
+		return max(c.capacity-c.used(), 0), nil
+	}
 	return c.free, nil
 }
 
 // Total implements FS.
-func (c *Crash) Total(name string) (int64, error) { return c.Free(name) }
+func (c *Crash) Total(string) (int64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.free, nil
+}
 
 type crashFile struct {
 	c    *Crash
@@ -243,6 +287,10 @@ type crashFile struct {
 func (f *crashFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.c.alive(); err != nil {
 		return 0, err
+	}
+	// The page cache reads whole folios.
+	if f.hasUnreadable(off/folioSize*folioSize, roundUp(off+int64(len(p)), folioSize)) {
+		return 0, pathError("read", f.name, syscall.EIO)
 	}
 	return f.File.ReadAt(p, off)
 }
@@ -256,6 +304,12 @@ func (f *crashFile) WriteAt(p []byte, off int64) (int, error) {
 		}
 		return keep, err
 	}
+	if err := f.checkGrowth(off + int64(len(p))); err != nil {
+		return 0, err
+	}
+	if err := f.overwrite(off, off+int64(len(p))); err != nil {
+		return 0, err
+	}
 	return f.File.WriteAt(p, off)
 }
 
@@ -263,11 +317,18 @@ func (f *crashFile) Truncate(size int64) error {
 	if _, err := f.c.mutate("truncate %s %d", f.name, size); err != nil {
 		return err
 	}
+	if err := f.overwrite(size, math.MaxInt64); err != nil {
+		return err
+	}
 	return f.File.Truncate(size)
 }
 
 func (f *crashFile) Sync() error {
-	if _, err := f.c.mutate("sync %s", f.name); err != nil {
+	_, err := f.c.mutate("sync %s", f.name)
+	if err == nil {
+		err = f.c.flushDisk(f.name)
+	}
+	if err != nil {
 		f.failWriteback(err)
 		return err
 	}

@@ -9,6 +9,9 @@ import (
 // SectorSize is the number of bytes that a disk writes atomically.
 const SectorSize = 512
 
+// ReordersRemovals enables the removals out of order in AfterPowerCut. It goes once the logs survive them.
+var ReordersRemovals = false
+
 // AfterKill returns a copy of the file system as a killed process leaves it, with all
 // writes readable. Those whose sync has not failed are durable too. The copy can be crashed again.
 func (c *Crash) AfterKill() *Crash {
@@ -20,32 +23,90 @@ func (c *Crash) AfterKill() *Crash {
 	})
 }
 
+// AfterQuickRestart is AfterKill without time for the kernel's writeback, so a power cut can still take
+// what the killed process has not synced.
+func (c *Crash) AfterQuickRestart() *Crash {
+	c.mem.mu.Lock()
+	defer c.mem.mu.Unlock()
+	return c.withRoot(c.mem.root.deepCopy(map[*node]*node{}))
+}
+
+func (n *node) deepCopy(copies map[*node]*node) *node {
+	if known := copies[n]; known != nil {
+		return known
+	}
+	result := new(*n)
+	copies[n] = result
+	result.locked = false
+	result.data = newBlocks(n.data.bytes())
+	result.unwritten = maps.Clone(n.unwritten)
+	result.unreadable = maps.Clone(n.unreadable)
+	result.names = maps.Clone(n.names)
+	result.durableNames = maps.Clone(n.durableNames)
+	for _, names := range []map[string]*node{result.names, result.durableNames} {
+		for name, child := range names {
+			names[name] = child.deepCopy(copies)
+		}
+	}
+	return result
+}
+
 // AfterPowerCut returns a copy of the file system as a power failure leaves it. With
 // seed 0, only synced data survives. Other seeds also keep random unsynced sectors, file
-// sizes and directory listings.
+// sizes and directory listings. As on btrfs, some keep later removals without the earlier ones.
 func (c *Crash) AfterPowerCut(seed uint64) *Crash {
-	if seed == 0 {
-		return c.clone(func(n *node) *node { return n.copy(n.durableNames, n.durable) })
-	}
 	rng := rand.New(rand.NewPCG(seed, seed))
-	return c.clone(func(n *node) *node {
-		names := n.durableNames
-		if rng.IntN(2) == 0 {
-			names = n.names
+	removals := rand.New(rand.NewPCG(seed, 0))
+	after := c.clone(func(n *node) *node {
+		names, data := n.durableNames, n.durable
+		if seed != 0 {
+			if rng.IntN(2) == 0 {
+				names = n.names
+			}
+			data = n.torn(rng)
 		}
-		return n.copy(names, n.torn(rng))
+		kept := n.copy(names, data)
+		kept.allocated = n.durableAllocated
+		if ReordersRemovals && seed != 0 && removals.IntN(2) == 0 {
+			n.reorderRemovals(kept.names, removals)
+		}
+		return kept
 	})
+	after.boots++
+	return after
+}
+
+// reorderRemovals decides for each file that has left the directory since its sync whether names has it.
+// A rename within the directory stays atomic.
+func (n *node) reorderRemovals(names map[string]*node, rng *rand.Rand) {
+	present := slices.Collect(maps.Values(n.names))
+	for _, name := range slices.Sorted(maps.Keys(n.durableNames)) {
+		old := n.durableNames[name]
+		if n.names[name] != nil || old.names != nil || slices.Contains(present, old) {
+			continue
+		}
+		names[name] = old
+		if rng.IntN(2) == 0 {
+			delete(names, name)
+		}
+	}
 }
 
 // clone copies the tree top-down, using pick to copy each node.
 func (c *Crash) clone(pick func(*node) *node) *Crash {
 	c.mem.mu.Lock()
 	defer c.mem.mu.Unlock()
-	after := newMemory()
-	after.track = true
-	after.root = c.mem.root.rebuild(pick)
-	after.root.markDurable()
-	return &Crash{mem: after, dir: c.dir, free: 1 << 40}
+	root := c.mem.root.rebuild(pick)
+	root.markDurable()
+	return c.withRoot(root)
+}
+
+// withRoot returns a file system of the same machine, without any fault.
+func (c *Crash) withRoot(root *node) *Crash {
+	mem := newMemory()
+	mem.track = true
+	mem.root = root
+	return &Crash{mem: mem, dir: c.dir, boots: c.boots, free: 1 << 40}
 }
 
 func (n *node) rebuild(pick func(*node) *node) *node {
@@ -59,7 +120,7 @@ func (n *node) rebuild(pick func(*node) *node) *node {
 // copy returns a file with data or a directory with names, matching the type of n.
 func (n *node) copy(names map[string]*node, data []byte) *node {
 	if n.names == nil {
-		return &node{data: newBlocks(data), modified: n.modified}
+		return &node{data: newBlocks(data), modified: n.modified, unreadable: maps.Clone(n.unreadable), allocated: n.allocated}
 	}
 	result := &node{names: maps.Clone(names)}
 	if result.names == nil {
@@ -89,6 +150,7 @@ func (n *node) torn(rng *rand.Rand) []byte {
 func (n *node) markDurable() {
 	if n.names == nil {
 		n.durable = n.afterSync()
+		n.durableAllocated = n.allocated
 		return
 	}
 	n.durableNames = maps.Clone(n.names)

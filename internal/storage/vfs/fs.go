@@ -70,6 +70,13 @@ type RangeWriter interface {
 	WriteBack(pos, size int64) error
 }
 
+// Allocator is a File that can hold disk space.
+type Allocator interface {
+	// Allocate gives the file space for size bytes, and leaves its own size alone. That is durable after Sync.
+	// The error is errors.ErrUnsupported if the file system cannot do so.
+	Allocate(size int64) error
+}
+
 // PageCache is a File whose reads go through a cache.
 type PageCache interface {
 	// Cached reports whether the byte at pos can be read without the disk, if that is known.
@@ -98,6 +105,11 @@ func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	return ReadAll(f, name, limit)
+}
+
+// ReadAll is ReadFile for an open file.
+func ReadAll(f File, name string, limit int64) ([]byte, error) {
 	size, err := f.Size()
 	if err != nil {
 		return nil, err

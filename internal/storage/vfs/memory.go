@@ -31,7 +31,10 @@ type node struct {
 	durable      []byte           // file content at the last sync
 	durableNames map[string]*node // directory entries at the last sync
 	unwritten    map[int64]bool   // positions of the pages that a failed sync has marked clean
+	unreadable   map[int64]bool   // positions of the blocks that the disk cannot read
 	locked       bool
+
+	allocated, durableAllocated int64 // see Allocator
 }
 
 // Memory returns an empty in-memory file system of unlimited size.

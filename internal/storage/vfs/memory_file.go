@@ -38,6 +38,7 @@ func (f *memoryFile) Truncate(size int64) error {
 	defer f.fs.mu.Unlock()
 	f.node.markDirty(size+SectorSize-1, math.MaxInt64) // the pages that are removed whole
 	f.resize(size)
+	f.node.allocated = min(f.node.allocated, size)
 	return nil
 }
 
@@ -52,6 +53,7 @@ func (f *memoryFile) Sync() error {
 	defer f.fs.mu.Unlock()
 	if f.fs.track {
 		f.node.durable = f.node.afterSync()
+		f.node.durableAllocated = f.node.allocated
 	}
 	return nil
 }

@@ -44,6 +44,11 @@ func fileCall(op string, f osFile, call func(fd int) error) error {
 	}
 }
 
+// Allocate uses fallocate.
+func (f osFile) Allocate(size int64) error {
+	return wrapFull(fileCall("fallocate", f, func(fd int) error { return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, 0, size) }))
+}
+
 var _ RangeWriter = osFile{}
 
 // WriteBack uses sync_file_range. It does nothing where that is unavailable.
