@@ -61,7 +61,8 @@
 // A commit makes a log's appends durable (commit.go). Under FlushAlways it follows each append, and
 // moves the high watermark. Under FlushInterval the flusher asks for one in each interval. A commit of
 // up to 64 KiB is a copy in the write-ahead log, which all logs share (wal_commit.go). Any other is a
-// sync, and so is one that the WAL cannot take.
+// sync, and so is one that the WAL cannot take. On a fast disk, a caller of Wait or Sync writes the WAL itself,
+// unless it has a deadline. It then does no I/O, and waits for no lock that a write holds.
 //
 // A log with copies stays unsynced, and its file open, until the WAL runs short or the periodic
 // checkpoint comes (wal_release.go). Old segments are deleted or compacted only after their sync, so

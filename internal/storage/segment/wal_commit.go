@@ -31,7 +31,8 @@ const (
 	maxCommitDelay = 10 * time.Millisecond
 
 	// A waiter writes its group itself while groups take less than maxInlineTime. That saves two changes
-	// of goroutine, which matter only on such a disk. The waiter cannot be canceled meanwhile.
+	// of goroutine, which matter only on such a disk. The waiter cannot be canceled meanwhile, so one with
+	// a deadline never does so.
 	maxInlineTime = 2 * time.Millisecond
 )
 
@@ -282,14 +283,7 @@ func (g *groupCommit) commit() {
 		l := c.log
 		l.commit.advance(l, c.to)
 		l.backlog.Remove(c.to.end)
-		if l.mu.TryLock() {
-			l.publishAndUnlock()
-		} else { // a write may hold it for as long as the disk likes
-			s.spawn(func() {
-				l.mu.Lock()
-				l.publishAndUnlock()
-			})
-		}
+		l.publishSoon()
 		l.commit.finish(l, nil)
 		l.writeCopied(c.to)
 	}
