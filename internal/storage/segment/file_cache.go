@@ -79,9 +79,12 @@ func (f *fileCache) evict(s *segment) {
 	}
 }
 
-// trim closes idle files above the limit. It runs after a flush, which unpins files.
+// trim closes idle files above the limit. It runs after a flush, which unpins files. If mu is taken,
+// perhaps by a close that hangs, it leaves them to the next flush.
 func (f *fileCache) trim() {
-	f.mu.Lock()
+	if !f.mu.TryLock() {
+		return
+	}
 	defer f.mu.Unlock()
 	for i := len(f.open) - 1; i >= 0 && len(f.open) > f.max; i-- {
 		if c := f.open[i]; c.closeIdle() {

@@ -3,6 +3,7 @@ package segment
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +32,8 @@ type flusher struct {
 	store  *Store
 	phases int
 	slots  *turns.Slots // bounds the syncs of all phases together
+
+	waiting [maxFlushPhases]atomic.Bool // a flush of the phase waits for its commits
 }
 
 func newFlusher(s *Store) *flusher {
@@ -38,7 +41,8 @@ func newFlusher(s *Store) *flusher {
 	return &flusher{store: s, phases: int(n), slots: turns.New(flushConcurrency)}
 }
 
-// run gives each flush its own goroutine, so that a slow log delays no other log's next sync.
+// run gives each flush its own goroutine, so that a slow log delays no other log's next sync. A flush
+// must not wait for what an earlier one waits for, or they would pile up while the disk hangs.
 func (f *flusher) run(ctx context.Context) {
 	interval := f.store.o.FlushInterval
 	var wg sync.WaitGroup
@@ -101,7 +105,7 @@ func (f *flusher) flush(phase int) {
 		})
 	}
 	f.syncEach(&wg, ready)
-	f.commitAll(copied)
+	f.commitAll(phase, copied)
 	wg.Wait()
 	f.store.files.trim()
 }
@@ -116,14 +120,14 @@ func (l *Log) leavesSyncToWAL() bool {
 }
 
 // commitAll commits what is not durable yet, mostly in one group. It syncs only sealed segments.
-func (f *flusher) commitAll(logs []*Log) {
+func (f *flusher) commitAll(phase int, logs []*Log) {
 	var rounds []*round
 	var rolled []*Log
 	for _, l := range logs {
 		if end := l.end.Load(); l.commit.durableEnd.Load() < end && l.failed.Load() == nil {
 			rounds = append(rounds, l.commit.join(l, end))
 		}
-		if l.commit.hasSealed.Load() {
+		if l.commit.hasSealed.Load() && l.commit.syncingSealed.CompareAndSwap(false, true) {
 			rolled = append(rolled, l)
 		}
 		if l.commit.syncedEnd.Load() < l.end.Load() && l.failed.Load() == nil {
@@ -132,7 +136,15 @@ func (f *flusher) commitAll(logs []*Log) {
 		l.flushing.Store(false)
 	}
 	f.store.groups.start(true)
-	forEach(rolled, flushConcurrency, func(l *Log) { _ = l.sync(false) }) // it logs its errors
+	forEach(rolled, flushConcurrency, func(l *Log) {
+		defer l.commit.syncingSealed.Store(false)
+		_ = l.sync(false) // it logs its errors
+	})
+	// The commits need no waiter. One is enough to notice that they are late.
+	if len(rounds) == 0 || !f.waiting[phase].CompareAndSwap(false, true) {
+		return
+	}
+	defer f.waiting[phase].Store(false)
 	for _, r := range rounds {
 		select {
 		case <-r.done:
