@@ -46,6 +46,18 @@ func (s *Store) reclaimDescriptor() {
 	}
 }
 
+// closeFlushed closes the files whose fsync has succeeded, after the rest of the log's sync has found no
+// descriptor. If they stayed open until that rest succeeds, such logs could hold all descriptors
+// forever. The caller holds syncMu and mu.
+func (l *Log) closeFlushed() {
+	for _, seg := range l.unsyncedSegments() {
+		if seg.flushed.Load() == seg.size.Load() {
+			seg.pin(false)
+			l.store.files.evict(seg)
+		}
+	}
+}
+
 // isOpen reports whether the active segment's file is open.
 func (l *Log) isOpen() bool {
 	list := l.segments()

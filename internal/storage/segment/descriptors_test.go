@@ -263,6 +263,7 @@ func TestCommitWaitsForDescriptors(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				c.left.Add(-1) // or the segment's own would do
 				time.AfterFunc(tt.after, func() { c.left.Store(before) })
 				err = l.Wait(t.Context(), a.NextOffset)
 				if (err == nil) != tt.ok {

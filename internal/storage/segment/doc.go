@@ -165,8 +165,11 @@
 // Running out of descriptors does not take a log offline, unless it blocks a
 // committed swap for five seconds. The store closes idle
 // files, and otherwise returns a retriable error or postpones the sync. A file
-// with unsynced writes must stay open. When open files reach half of the
-// descriptor limit, an append that needs another first syncs and closes one.
+// with unsynced writes must stay open. The rest of a sync opens other files. If it cannot, the log
+// closes the segments that it has just synced, so a sync always frees a descriptor.
+//
+// When open files reach half of the descriptor limit, an append to a topic that needs another first
+// syncs and closes one. For a minute after descriptors have run out, it does so from 3/16 of the limit on.
 //
 // # Lock order
 //

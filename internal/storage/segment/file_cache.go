@@ -58,15 +58,25 @@ func (f *fileCache) closed(s *segment) {
 }
 
 // atHardLimit reports whether so many files are open that connections may run out of
-// descriptors.
-func (f *fileCache) atHardLimit() bool { return f.hardLimit > 0 && f.n.Load() >= int64(f.hardLimit) }
-
-// isScarce reports whether descriptors have recently run out, or the open files take some that connections
-// may need. See maxOpenSegments.
-func (f *fileCache) isScarce() bool {
-	if at := f.ranOut.Load(); at != nil && time.Since(*at) < scarceTime {
+// descriptors. Once they have run out, that holds for any file above the cache's share.
+func (f *fileCache) atHardLimit() bool {
+	if f.exceedsShare() && f.hasRunOut() {
 		return true
 	}
+	return f.hardLimit > 0 && f.n.Load() >= int64(f.hardLimit)
+}
+
+// isScarce reports whether files should not stay open for long.
+func (f *fileCache) isScarce() bool { return f.hasRunOut() || f.exceedsShare() }
+
+// hasRunOut reports whether descriptors have recently run out.
+func (f *fileCache) hasRunOut() bool {
+	at := f.ranOut.Load()
+	return at != nil && time.Since(*at) < scarceTime
+}
+
+// exceedsShare reports whether the open files take descriptors that connections may need. See maxOpenSegments.
+func (f *fileCache) exceedsShare() bool {
 	return f.hardLimit > 0 && f.n.Load() > int64(max(f.max, f.hardLimit/8*3))
 }
 
