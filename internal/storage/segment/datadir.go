@@ -121,7 +121,7 @@ func encodeStart(tp kafka.TopicPartition, start int64) []byte {
 
 var errCorruptStart = errors.New("is corrupt")
 
-// readStart returns the log start offset stored by DeleteRecords, or 0.
+// readStart returns the log start offset stored by DeleteRecords or retention, or 0.
 func readStart(fsys vfs.FS, dir string) (int64, error) {
 	raw, err := vfs.ReadFile(fsys, path.Join(dir, startFile), maxSmallFileBytes)
 	if isNotExist(err) {

@@ -122,12 +122,22 @@ func uniqueName(tp kafka.TopicPartition, suffix string) string {
 // minPacedBytes is the size from which old segments are worth a directory for the remover.
 const minPacedBytes = 1 << 20
 
-// removeSegments removes the files of retired segments, the oldest first. Unless their space is
-// needed at once, it moves the records into a directory for the remover. The caller holds syncMu.
-func (l *Log) removeSegments(list []*segment, atOnce bool) error {
+// removeSegments removes the files of retired segments, the oldest first. It moves large records into a
+// directory for the remover. If the disk had no space to record the deletion, it frees them at once,
+// and keeps their order with a sync for each. The caller holds syncMu.
+func (l *Log) removeSegments(list []*segment, recorded bool) error {
 	s := l.store
 	remove := s.o.FS.Remove
-	if !atOnce && sizeOf(list) >= minPacedBytes && s.remover.paces() {
+	switch {
+	case !recorded:
+		remove = func(name string) error {
+			err := s.o.FS.Remove(name)
+			if strings.HasSuffix(name, logSuffix) {
+				_ = s.o.FS.SyncDir(l.dir()) // the space matters more than the order
+			}
+			return err
+		}
+	case sizeOf(list) >= minPacedBytes && s.remover.paces():
 		dir := path.Join(s.o.Dir, uniqueName(l.tp, deleteSuffix))
 		_ = s.o.FS.MkdirAll(dir) // without it, each rename fails
 		defer s.remover.start()

@@ -57,7 +57,7 @@ func (l *Log) persistStart(offset int64) (int64, error) {
 	}
 	fsys := l.store.o.FS
 	if err == nil {
-		err = vfs.WriteFile(fsys, path.Join(l.dir(), startFile), encodeStart(l.tp, offset))
+		err = l.writeStart(offset)
 	}
 	if err == nil {
 		err = errors.Join(fsys.SyncDir(l.dir()), fsys.SyncDir(l.store.o.Dir))
@@ -69,6 +69,11 @@ func (l *Log) persistStart(offset int64) (int64, error) {
 	}
 	l.advanceStart(offset)
 	return offset, nil
+}
+
+// writeStart stores the log start offset. It is durable once the directory is synced.
+func (l *Log) writeStart(offset int64) error {
+	return vfs.WriteFile(l.store.o.FS, path.Join(l.dir(), startFile), encodeStart(l.tp, offset))
 }
 
 // advanceStart raises the log start offset in memory. The caller holds mu.
@@ -142,6 +147,11 @@ func (l *Log) deleteSegments(list []*segment, n int) error {
 	if errors.Is(err, vfs.ErrFull) {
 		postponed, err = l.missingSnapshot(list[:n+1])
 	}
+	// A power failure can undo any of the removals. With the snapshot and the start offset, recovery repeats them.
+	recorded := err == nil && postponed == nil
+	if recorded && base > l.start.Load() {
+		recorded = l.writeStart(base) == nil // a full disk must not prevent the deletion
+	}
 	if err == nil {
 		// If a power failure lost the segment at base too, offsets would be reused.
 		err = fsys.SyncDir(l.dir())
@@ -162,7 +172,7 @@ func (l *Log) deleteSegments(list []*segment, n int) error {
 		l.store.indexes.drop(seg)
 	}
 	if err == nil {
-		err = l.removeSegments(list[:n], postponed != nil)
+		err = l.removeSegments(list[:n], recorded)
 	}
 	l.store.requestCheckpoint()
 	if err != nil || postponed == nil {

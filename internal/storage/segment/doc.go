@@ -31,7 +31,7 @@
 //	    <offset>.snapshot           producer state; see package producer
 //	    producer-times              when each producer last wrote; never synced
 //	    leader-epoch-checkpoint     first offset of each leader epoch
-//	    log-start-offset-checkpoint written by DeleteRecords
+//	    log-start-offset-checkpoint written by DeleteRecords and retention
 //	    <base>.<position>.cut       data that recovery truncated; if the name is taken,
 //	                                the leader epoch follows the position
 //	  <topic>-<partition>.<uuid>-delete/   a deleted partition, or old segments; see remover
@@ -89,6 +89,18 @@
 // later epochs. Clients ignore an epoch below one they have seen for a topic ID, and
 // notice lost records only if the epoch changes. If the age is implausible, the epoch
 // takes a random step, and created.ms is reset to match it.
+//
+// # Deleting old segments
+//
+// A power failure can undo any removal that is not synced, and btrfs does keep later ones without the
+// earlier. So a deletion first makes the new log start offset durable, which costs one sync for any number of
+// segments. Loading the log removes what has come back below it (leftovers.go). A gap above it is a loss.
+// A disk without space for that file gets a sync of the directory after each segment instead.
+//
+// Up to 0.13.0, retention stored that offset only in the next checkpoint. So after a crash, a gap is also no
+// loss if the topic's retention would delete everything up to its end. Recovery then deletes it.
+//
+// A deleted partition keeps its topic ID file until the new name of its directory is durable.
 //
 // # Failed syncs
 //

@@ -12,7 +12,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// listFiles checks the topic ID, finishes an interrupted swap, finds the segments and snapshots,
+// listFiles checks the topic ID, finishes an interrupted deletion or swap, finds the segments and snapshots,
 // and removes temporary files.
 func (r *recovery) listFiles() error {
 	names, err := r.fs.ReadDir(r.dir)
@@ -25,6 +25,7 @@ func (r *recovery) listFiles() error {
 	if err := r.checkID(); err != nil {
 		return err
 	}
+	names = r.finishDeletion(names) // first, because a swap removes snapshots
 	if s, ok := findSwap(r.fs, r.dir, names); ok {
 		if err := s.finish(); err != nil {
 			return fmt.Errorf("finish %s: %w", s.swapPath(), err)
@@ -76,6 +77,7 @@ func (r *recovery) plan() error {
 		}
 		r.list = append(r.list, seg)
 	}
+	r.dropExpiredGap()
 	m := r.l.checkpointed
 	strict := r.l.cfg.Load().Strict
 	switch {
@@ -95,7 +97,7 @@ func (r *recovery) plan() error {
 // reportMissing logs synced segments that are missing from the directory,
 // unless retention deleted them or the cleaner merged them into an earlier one.
 func (r *recovery) reportMissing(m *checkpointEntry) {
-	covered := int64(0)
+	covered := r.deletedBelow
 	for _, base := range m.bases {
 		i, exists := slices.BinarySearch(r.bases, base)
 		mayHaveExpired := i == 0 && len(r.bases) > 0 && !r.l.store.clean
@@ -141,7 +143,7 @@ func (r *recovery) replaceStart(cause error) (start int64) {
 	}
 	r.l.logger().Warn("using the start offset of the checkpoint; if you have deleted records since, delete them again",
 		zap.Int64("start_offset", start), zap.Error(cause))
-	_ = vfs.WriteFile(r.fs, path.Join(r.dir, startFile), encodeStart(r.l.tp, start)) // otherwise the next load warns again
+	_ = r.l.writeStart(start) // otherwise the next load warns again
 	return start
 }
 

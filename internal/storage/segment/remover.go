@@ -169,9 +169,20 @@ func (r *remover) removeNext() (bytes int64, ok bool) {
 	r.queue = r.queue[1:]
 	r.mu.Unlock()
 
-	r.warn(next.path, r.store.o.FS.Remove(next.path))
+	r.warn(next.path, r.remove(next.path))
 	r.waiting.Add(-next.bytes)
 	return next.bytes, true
+}
+
+func (r *remover) remove(name string) error {
+	// A power failure could otherwise bring back the directory's name and some segments without their
+	// topic ID, and a new topic of that name would get them.
+	if path.Base(name) == metadataFile {
+		if err := r.store.syncDeletions(); err != nil {
+			return err
+		}
+	}
+	return r.store.o.FS.Remove(name)
 }
 
 func (r *remover) warn(name string, err error) {

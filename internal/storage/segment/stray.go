@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 )
 
 // straySuffix ends the name of a log that has been set aside, as in Kafka.
@@ -23,6 +24,7 @@ type Topic struct {
 	ID         kafka.TopicID
 	Partitions int32
 	Deleted    bool
+	Config     *storage.Config // may be nil; recovery reads only its retention
 }
 
 func (t Topic) has(tp kafka.TopicPartition) bool {
@@ -57,6 +59,16 @@ func (c *catalog) serves(tp kafka.TopicPartition, id kafka.TopicID) bool {
 	}
 	t := c.byName[tp.Topic]
 	return t.has(tp) && (id == t.ID || id.IsZero())
+}
+
+// setRetention gives a log that is not configured yet the retention of its topic; see dropExpiredGap.
+func (c *catalog) setRetention(l *Log) {
+	if c == nil || c.byName[l.tp.Topic].Config == nil {
+		return
+	}
+	topic, cfg := c.byName[l.tp.Topic].Config, unconfigured
+	cfg.RetentionAge, cfg.RetentionBytes = topic.RetentionAge, topic.RetentionBytes
+	l.cfg.Store(&cfg)
 }
 
 // foundDir is an entry of the data directory that is named like a partition.

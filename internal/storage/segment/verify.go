@@ -188,13 +188,18 @@ func (v *verifier) partition(name string, m *checkpointEntry) error {
 	}
 	v.end = -1
 	swap, swapping := findSwap(v.fs, dir, names)
+	deleted := deletedBelow(v.fs, dir, names, m)
+	if swapping {
+		deleted = min(deleted, swap.base)
+	}
 	for _, file := range names {
 		if swapping && file == swap.swapName() {
 			if err := v.segment(name, file, swap.base); err != nil {
 				return err
 			}
 		}
-		if swapping && swap.obsoletes(file) {
+		replaced := swapping && swap.obsoletes(file)
+		if replaced || isSegmentBelow(file, deleted) {
 			continue
 		}
 		if base, ok := parseBase(file, logSuffix); ok {

@@ -96,8 +96,6 @@ func TestFilledDiskGivesOnlyWhatIsFreed(t *testing.T) {
 }
 
 func TestRemovalsPersistInAnyOrder(t *testing.T) {
-	ReordersRemovals = true
-	defer func() { ReordersRemovals = false }()
 	c := NewCrash("/data")
 	mustWrite(t, c, "/data/a", nil)
 	mustWrite(t, c, "/data/b", nil)

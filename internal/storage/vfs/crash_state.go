@@ -9,9 +9,6 @@ import (
 // SectorSize is the number of bytes that a disk writes atomically.
 const SectorSize = 512
 
-// ReordersRemovals enables the removals out of order in AfterPowerCut. It goes once the logs survive them.
-var ReordersRemovals = false
-
 // AfterKill returns a copy of the file system as a killed process leaves it, with all
 // writes readable. Those whose sync has not failed are durable too. The copy can be crashed again.
 func (c *Crash) AfterKill() *Crash {
@@ -67,7 +64,7 @@ func (c *Crash) AfterPowerCut(seed uint64) *Crash {
 		}
 		kept := n.copy(names, data)
 		kept.allocated = n.durableAllocated
-		if ReordersRemovals && seed != 0 && removals.IntN(2) == 0 {
+		if seed != 0 && removals.IntN(2) == 0 {
 			n.reorderRemovals(kept.names, removals)
 		}
 		return kept
