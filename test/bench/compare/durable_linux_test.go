@@ -33,6 +33,9 @@ const (
 	syncingKafka    = "kafka-sync"
 	syncingBaseline = "baseline-always"
 
+	// releaseWithoutWAL is syncingBaseline, which the goals compare with.
+	releaseWithoutWAL = "0.12.0"
+
 	durableBrokers = "kaasd,kafka," + syncingKafka + "," + syncingBaseline + ",baseline"
 
 	oneRecord = record.HeaderSize + recordBytes + 10 // a batch size for newBatch
@@ -63,7 +66,7 @@ var durableLoads = []workload{
 //	kafka              never syncs
 //	kafka-sync         syncs each request
 //	baseline           the binary of -baseline, or else the newest release, with its defaults
-//	baseline-always    the same with log.flush=always
+//	baseline-always    0.12.0 with log.flush=always, which syncs each partition by itself
 //	NAME=PATH [FLAGS]  any kaasd binary, with further flags of "kaasd start"
 func BenchmarkDurable(b *testing.B) {
 	if flag.NArg() > 0 {
@@ -104,12 +107,6 @@ func (e *environment) contender(b *testing.B, entry string) contender {
 	if words := strings.Fields(command); len(words) > 0 {
 		return contender{name: name, binary: words[0], settings: words[1:]}
 	}
-	baselineBinary := func() string {
-		if *baseline != "" {
-			return *baseline
-		}
-		return harness.Release(b, harness.Releases[harness.NewestRelease])
-	}
 	switch name {
 	case "kaasd":
 		return contender{name: name, binary: e.binaries[name]}
@@ -118,9 +115,13 @@ func (e *environment) contender(b *testing.B, entry string) contender {
 	case syncingKafka:
 		return contender{name: name, settings: []string{"log.flush.interval.messages=1"}}
 	case "baseline":
-		return contender{name: name, binary: baselineBinary()}
+		if *baseline != "" {
+			return contender{name: name, binary: *baseline}
+		}
+		return contender{name: name, binary: harness.Release(b, harness.Releases[harness.NewestRelease])}
 	case syncingBaseline:
-		return contender{name: name, binary: baselineBinary(), settings: []string{"--log-flush", "always"}}
+		binary := harness.Release(b, harness.Releases[releaseWithoutWAL])
+		return contender{name: name, binary: binary, settings: []string{"--log-flush", "always"}}
 	}
 	b.Fatalf("unknown broker %q (use %s or NAME=PATH)", entry, durableBrokers)
 	return contender{}
