@@ -46,6 +46,7 @@ if [ "$only" != smoke ]; then
 fi
 if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the power cuts and Docker Engine
   need mkfs.xfs xfsprogs
+  need mkfs.btrfs btrfs-progs
   need iptables iptables
 fi
 python3 -m venv --help >/dev/null 2>&1 && python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3-venv)

@@ -106,7 +106,12 @@ func NewBroker(binary, dataDir string, flags ...string) *Broker {
 
 // Start starts or restarts the broker and waits until it is ready. The previous
 // process must have exited.
-func (b *Broker) Start() error {
+func (b *Broker) Start() error { return b.start(StartBroker) }
+
+// Launch is Start without the wait.
+func (b *Broker) Launch() error { return b.start(Start) }
+
+func (b *Broker) start(run func(*exec.Cmd) (*Process, error)) error {
 	args := []string{"start", "--http-listen", b.HTTP, "--data-dir", b.DataDir, "--log-disk-reserve", "0"}
 	listeners := "PLAINTEXT://" + b.Address
 	var env []string
@@ -124,7 +129,7 @@ func (b *Broker) Start() error {
 	if b.LogFile != "" {
 		cmd.Stderr = appendingFile(b.LogFile)
 	}
-	p, err := StartBroker(cmd)
+	p, err := run(cmd)
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
-// The ioctl that "xfs_io -x -c shutdown" calls. ext4 has the same one.
+// The ioctl that "xfs_io -x -c shutdown" calls. ext4 has the same one, and so has btrfs in recent kernels.
 const (
 	shutdownRequest = 0x8004587d // XFS_IOC_GOINGDOWN, EXT4_IOC_SHUTDOWN
 	noLogFlush      = 2          // write neither data nor the journal
@@ -28,7 +29,7 @@ type Volume struct {
 
 // Format says how a Volume is made and mounted.
 type Format struct {
-	Kind  string // "ext4" or "xfs"
+	Kind  string // "ext4", "xfs" or "btrfs"
 	Mkfs  string // further arguments, separated by spaces
 	Mount string // further options, separated by commas
 }
@@ -55,7 +56,14 @@ func MountImage(t testing.TB, format Format, image string, size int64) *Volume {
 	Must(t, os.Mkdir(v.Dir, 0o700))
 	Must(t, os.WriteFile(v.Image, nil, 0o600))
 	Must(t, os.Truncate(v.Image, size)) // sparse
-	Run(t, Command("mkfs."+format.Kind, append(strings.Fields(format.Mkfs), "-q", v.Image)...))
+	Eventually(t, func() error {
+		out, err := Command("mkfs."+format.Kind, append(strings.Fields(format.Mkfs), "-q", v.Image)...).CombinedOutput()
+		// mkfs.btrfs looks at every loop device, and that of another test may go away meanwhile.
+		if err != nil && !strings.Contains(string(out), "cannot check mount status") {
+			t.Fatalf("mkfs.%s: %v\n%s", format.Kind, err, out)
+		}
+		return err
+	})
 	if err := v.Mount(); err != nil {
 		t.Skipf("this machine cannot mount an image: %v", err)
 	}
@@ -124,11 +132,21 @@ func (v *Volume) ShutDown() error {
 
 // BlockDevice returns the directory under /sys of the device that holds f.
 func BlockDevice(f *os.File) (string, error) {
-	var stat unix.Stat_t
-	if err := unix.Fstat(int(f.Fd()), &stat); err != nil {
+	var stat unix.Statx_t
+	if err := unix.Statx(int(f.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID, &stat); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)), nil
+	mounts, err := procfs.GetMounts()
+	if err != nil {
+		return "", err
+	}
+	for _, m := range mounts {
+		// The device number of a file on btrfs is that of its subvolume.
+		if uint64(m.MountID) == stat.Mnt_id && m.FSType == "btrfs" {
+			return "/sys/class/block/" + filepath.Base(m.Source), nil
+		}
+	}
+	return fmt.Sprintf("/sys/dev/block/%d:%d", stat.Dev_major, stat.Dev_minor), nil
 }
 
 // DiskRequests counts what a block device has completed.

@@ -24,8 +24,9 @@ const (
 const CloudBytesPerSecond = 125_000_000
 
 var mkfsArguments = map[string]string{
-	"ext4": "-b 4096 -T largefile -E nodiscard,assume_storage_prezeroed=1",
-	"xfs":  "-K -s size=4096",
+	"ext4":  "-b 4096 -T largefile -E nodiscard,assume_storage_prezeroed=1",
+	"xfs":   "-K -s size=4096",
+	"btrfs": "-K",
 }
 
 // Disk is a mounted volume. It has no limits until Slow is called. Only the test's goroutine may use it.
@@ -34,12 +35,11 @@ type Disk struct {
 
 	t        testing.TB
 	device   string // its directory under /sys
-	state    state
 	commands *json.Encoder
 	replies  *json.Decoder
 }
 
-// Mount mounts a new "ext4" or "xfs" until the test ends, or skips the test.
+// Mount mounts a new "ext4", "xfs" or "btrfs" until the test ends, or skips the test.
 func Mount(t testing.TB, kind string) *Disk {
 	t.Helper()
 	d := &Disk{t: t}
@@ -126,7 +126,7 @@ func (d *Disk) SlowWithFlushes(bytesPerSecond int, flushTime time.Duration) {
 	d.set(state{BytesPerSecond: bytesPerSecond, FlushTime: flushTime})
 }
 
-// Fast lifts the limits, and restores the power.
+// Fast lifts the limits, ends a hang, and restores the power.
 func (d *Disk) Fast() { d.set(state{}) }
 
 // CutPower discards all further writes, also those of a sync in progress. Unmount the volume
@@ -134,13 +134,14 @@ func (d *Disk) Fast() { d.set(state{}) }
 func (d *Disk) CutPower() { d.set(state{Off: true}) }
 
 // arrivals returns when each mark first reached the disk.
-func (d *Disk) arrivals() map[int]time.Time { return d.set(d.state) }
+func (d *Disk) arrivals() map[int]time.Time { return d.send(command{}).Arrived }
 
-func (d *Disk) set(s state) (arrived map[int]time.Time) {
-	d.state = s
-	harness.Must(d.t, d.commands.Encode(s))
-	harness.Must(d.t, d.replies.Decode(&arrived))
-	return arrived
+func (d *Disk) set(s state) { d.send(command{State: &s}) }
+
+func (d *Disk) send(c command) (r reply) {
+	harness.Must(d.t, d.commands.Encode(c))
+	harness.Must(d.t, d.replies.Decode(&r))
+	return r
 }
 
 // Evict writes everything to the disk, and removes the matching files from the page cache.
@@ -149,9 +150,6 @@ func (d *Disk) Evict(pattern string) {
 	names, err := filepath.Glob(filepath.Join(d.Dir, pattern))
 	harness.Must(d.t, err)
 	for _, name := range names {
-		f, err := os.Open(name)
-		harness.Must(d.t, err)
-		harness.Must(d.t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-		harness.Must(d.t, f.Close())
+		d.DropPages(name)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 const (
 	imageBytes = 32 << 30
-	blockBytes = 4096
+	BlockBytes = 4096      // the unit in which the disk fails
 	maxRequest = 128 << 10 // bytes that one request reads or writes
 
 	// serverVariable turns the test binary into the server. In the test's own process, a garbage
@@ -46,11 +46,23 @@ func mark(number int) []byte {
 	return bytes.Repeat(fmt.Appendf(nil, "%s%0*d", markPrefix, markDigits, number), 2)
 }
 
-// state is what the test sets. The server answers each one with the arrival times of the marks.
+// command is a message of the test. The server applies the fields that are set, and sends a reply.
+type command struct {
+	State *state
+	Fault faultCommand
+}
+
+type reply struct {
+	Arrived map[int]time.Time // by mark
+	Fault   faultReply
+}
+
+// state is how the disk works until the test sets another.
 type state struct {
 	BytesPerSecond int           // 0 for no limit
 	FlushTime      time.Duration // of each flush of the disk's cache
 	Off            bool          // writes succeed, but are not stored
+	Hung           bool          // the next flush does not end, and nothing else is served meanwhile
 }
 
 type server struct {
@@ -59,6 +71,8 @@ type server struct {
 
 	mu      sync.Mutex
 	state   state
+	changed *sync.Cond // of state
+	faults  faults
 	arrived map[int]time.Time
 }
 
@@ -72,6 +86,7 @@ func init() {
 	}
 	_ = unix.Madvise(image, unix.MADV_NOHUGEPAGE) // it only saves memory
 	s := &server{image: image, arrived: map[int]time.Time{}}
+	s.changed = sync.NewCond(&s.mu)
 	go s.obey()
 	log.Fatalf("serve the image: %v", s.serve())
 }
@@ -79,13 +94,20 @@ func init() {
 // obey applies the test's commands, and ends the process when the test has ended.
 func (s *server) obey() {
 	commands, replies := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	for next := (state{}); commands.Decode(&next) == nil; {
+	for {
+		var c command
+		if commands.Decode(&c) != nil {
+			os.Exit(0)
+		}
 		s.mu.Lock()
-		s.state = next
-		_ = replies.Encode(s.arrived) // the next read fails too
+		if c.State != nil {
+			s.state = *c.State
+			s.changed.Broadcast()
+		}
+		r := reply{Arrived: s.arrived, Fault: s.faults.apply(c.Fault)}
+		_ = replies.Encode(r) // the next read fails too
 		s.mu.Unlock()
 	}
-	os.Exit(0)
 }
 
 func (s *server) serve() error {
@@ -118,7 +140,7 @@ func (s *server) answer(op uint32, in []byte) ([]byte, unix.Errno) {
 		const validSeconds, inode, sizeHigh, mode, links, blockSize, last = 0, 4, 7, 19, 20, 24, 25
 		return words([]uint32{
 			validSeconds: 3600, inode: 1, sizeHigh: imageBytes >> 32, mode: unix.S_IFREG | 0o600, links: 1,
-			blockSize: blockBytes, last: 0,
+			blockSize: BlockBytes, last: 0,
 		}...), 0
 	case opOpen:
 		const directIO = 1 // no page cache below the loop device
@@ -128,13 +150,12 @@ func (s *server) answer(op uint32, in []byte) ([]byte, unix.Errno) {
 	case opRelease, opFlush:
 		return nil, 0
 	case opFsync:
-		s.flush()
-		return nil, 0
+		return nil, s.flush()
 	case opRead:
-		return s.reach(in), 0
+		return s.load(s.reach(in))
 	case opWrite:
-		blocks := s.reach(in)
-		s.store(blocks, in[writeInBytes:])
+		offset, blocks := s.reach(in)
+		s.store(offset, blocks, in[writeInBytes:])
 		return words(uint32(len(blocks)), 0), 0
 	}
 	return nil, unix.ENOSYS
@@ -148,7 +169,7 @@ func words(values ...uint32) (b []byte) {
 }
 
 // reach takes as long as the disk needs for a read or write, and returns its part of the image.
-func (s *server) reach(in []byte) []byte {
+func (s *server) reach(in []byte) (offset uint64, blocks []byte) {
 	offset, size := binary.LittleEndian.Uint64(in[8:]), binary.LittleEndian.Uint32(in[16:])
 	s.mu.Lock()
 	rate := s.state.BytesPerSecond
@@ -161,28 +182,43 @@ func (s *server) reach(in []byte) []byte {
 		s.freeAt = s.freeAt.Add(max(time.Duration(size)*time.Second/time.Duration(rate), time.Second/OperationsPerSecond))
 		time.Sleep(time.Until(s.freeAt))
 	}
-	return s.image[min(offset, imageBytes):min(offset+uint64(size), imageBytes)]
+	return offset, s.image[min(offset, imageBytes):min(offset+uint64(size), imageBytes)]
 }
 
 // flush takes as long as a flush of the disk's cache. The loop device sends it as an fsync of the image.
-func (s *server) flush() {
+func (s *server) flush() unix.Errno {
 	s.mu.Lock()
+	for s.state.Hung {
+		s.changed.Wait()
+	}
+	errno := s.faults.flush(s.image)
 	length := s.state.FlushTime
 	s.mu.Unlock()
 	if length > 0 {
 		time.Sleep(length)
 		s.freeAt = time.Now()
 	}
+	return errno
 }
 
-func (s *server) store(blocks, data []byte) {
+func (s *server) load(offset uint64, blocks []byte) ([]byte, unix.Errno) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errno := s.faults.read(offset, blocks); errno != 0 {
+		return nil, errno
+	}
+	return blocks, 0
+}
+
+func (s *server) store(offset uint64, blocks, data []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.state.Off {
 		return
 	}
-	for at := 0; at < len(blocks); at += blockBytes {
-		end := min(at+blockBytes, len(blocks))
+	s.faults.write(s.image, offset, len(blocks))
+	for at := 0; at < len(blocks); at += BlockBytes {
+		end := min(at+BlockBytes, len(blocks))
 		if !bytes.Equal(blocks[at:end], data[at:end]) { // blocks of zeros then take no memory
 			copy(blocks[at:end], data[at:end])
 		}
