@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/harness/slowdisk"
 	"kaasd/test/soak"
 )
 
@@ -178,6 +180,71 @@ func TestTrimmedLogSurvives(t *testing.T) {
 		}
 		n.stopAndVerify()
 	})
+}
+
+// Removals need not persist in their order. btrfs brings back the files of its last periodic commit, but
+// not their successors, which only an fsync had made durable.
+func TestExpiredSegmentsLeaveNoGap(t *testing.T) {
+	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
+		disk := slowdisk.Mount(t, kind)
+		n := startNode(t, binary, &volume{disk.Volume}, "--log-retention-check-interval-ms", "200")
+		tp, kept := n.createTopic("expiring", 40, map[string]*string{"segment.ms": new("100")}), n.createTopic("kept", 1, nil)
+		writeSegments := func() {
+			for range 3 {
+				tp.write(100)
+				time.Sleep(150 * time.Millisecond)
+			}
+		}
+		writeSegments()
+		harness.Run(t, harness.Command("sync", "--file-system", n.volume.Dir))
+		writeSegments()
+		time.Sleep(300 * time.Millisecond) // one check then removes them all
+		old := n.files("expiring-*/*.log")
+
+		admin := kadm.NewClient(newClient(t, n.Address))
+		setRetention := func(ms string) {
+			altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, tp.name)
+			harness.Must(t, err)
+			harness.Must(t, altered[0].Err)
+		}
+		setRetention("300")
+		harness.Must(t, n.WaitUntil(func() bool {
+			return !slices.ContainsFunc(n.files("expiring-*/*.log"), func(name string) bool { return slices.Contains(old, name) })
+		}))
+		setRetention("-1") // a check after the cut would hide a gap
+		tp.write(100)
+		kept.write(100)
+		disk.CutPower()
+		n.restorePower(disk)
+
+		harness.Must(t, n.Start())
+		tp.checkSuffix()
+		kept.check()
+		n.checkReportsNoLoss()
+		n.stopAndVerify()
+	})
+}
+
+// checkSuffix checks that each partition has all acknowledged records from its start offset on.
+func (tp *topic) checkSuffix() {
+	t := tp.n.t
+	admin := kadm.NewClient(newClient(t, tp.n.Address))
+	defer admin.Close()
+	starts, err := admin.ListStartOffsets(t.Context(), tp.name)
+	harness.Must(t, err)
+	harness.Must(t, starts.Error())
+	for _, p := range tp.partitions {
+		start := starts[tp.name][p].Offset
+		var got []string
+		var offsets []int64
+		for _, r := range tp.n.readFrom(tp.name, p, start) {
+			got = append(got, string(r.Value))
+			offsets = append(offsets, r.Offset)
+		}
+		if !slices.Equal(got, tp.want[p][start:]) {
+			t.Fatalf("%s-%d: got the offsets %v, want the records from %d to %d", tp.name, p, offsets, start, len(tp.want[p])-1)
+		}
+	}
 }
 
 // Compaction reuses the names of segments whose records the write-ahead log has.

@@ -3,12 +3,15 @@
 package powercut
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,15 +21,16 @@ import (
 )
 
 const (
-	ownSyncs   = `kaasd_storage_syncs_total{flush="own"}`
-	walCommits = `kaasd_storage_syncs_total{flush="shared"}`
+	ownSyncs    = `kaasd_storage_syncs_total{flush="own"}`
+	walCommits  = `kaasd_storage_syncs_total{flush="shared"}`
+	offlineLogs = `kaasd_storage_offline_logs`
 )
 
 // lossSeries are what KaasdRecordsLost and KaasdPartitionsOffline compare with 0.
 var lossSeries = []string{
 	`kaasd_storage_last_loss_timestamp_seconds{cause="damage"}`,
 	`kaasd_storage_last_loss_timestamp_seconds{cause="unsynced"}`,
-	`kaasd_storage_offline_logs`,
+	offlineLogs,
 }
 
 // node is a broker on a volume.
@@ -37,11 +41,15 @@ type node struct {
 	flush  string // log.flush, or empty for the default
 }
 
-// onEachFileSystem runs a subtest on ext4 and on XFS.
+// onEachFileSystem runs a subtest on ext4, on XFS and on btrfs.
 func onEachFileSystem(t *testing.T, run func(t *testing.T, binary, kind string)) {
+	onFileSystems(t, []string{"ext4", "xfs", "btrfs"}, run)
+}
+
+func onFileSystems(t *testing.T, kinds []string, run func(t *testing.T, binary, kind string)) {
 	soak.Only(t)
 	binary := harness.Binary(t)
-	for _, kind := range []string{"ext4", "xfs"} {
+	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) { run(t, binary, kind) })
 	}
 }
@@ -74,7 +82,7 @@ func (n *node) cutPower() {
 // restorePower is cutPower for a disk that has been discarding its writes.
 func (n *node) restorePower(disk *slowdisk.Disk) {
 	n.Kill()
-	harness.Must(n.t, n.volume.ShutDown())
+	n.volume.shutDown(n.t)
 	n.volume.detach(n.t)
 	disk.Fast()
 	harness.Must(n.t, n.volume.Mount())
@@ -150,6 +158,42 @@ func (n *node) stopAndVerify() {
 	harness.Run(n.t, harness.Command(n.Binary, "storage", "verify", n.DataDir))
 }
 
+// dial returns a connection that stays open until the test ends.
+func (n *node) dial() *harness.Conn {
+	conn, err := harness.Dial(n.Address, harness.Timeout)
+	harness.Must(n.t, err)
+	n.t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// commitOffset commits an offset of partition 0 for a group without members. It does not retry.
+func commitOffset(conn *harness.Conn, group, topic string, offset int64) error {
+	req := kmsg.OffsetCommitRequest{Version: 7, Group: group, Generation: -1}
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{
+		Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}},
+	}}
+	var resp kmsg.OffsetCommitResponse
+	if err := conn.RoundTrip(&req, &resp); err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}
+
+// checkOffset waits for the coordinator, and compares a group's offset of partition 0.
+func (n *node) checkOffset(group, topic string, want int64) {
+	n.t.Helper()
+	admin := kadm.NewClient(newClient(n.t, n.Address))
+	defer admin.Close()
+	var offsets kadm.OffsetResponses
+	harness.Eventually(n.t, func() (err error) {
+		offsets, err = admin.FetchOffsets(n.t.Context(), group)
+		return err
+	})
+	if got, _ := offsets.Lookup(topic, 0); got.At != want || got.Err != nil {
+		n.t.Errorf("group %s: got offset %d and error %v, want %d", group, got.At, got.Err, want)
+	}
+}
+
 // readCommitted returns the values below the last stable offset.
 func (n *node) readCommitted(topic string, partition int32) (values []string) {
 	for _, r := range n.readFrom(topic, partition, 0) {
@@ -159,9 +203,15 @@ func (n *node) readCommitted(topic string, partition int32) (values []string) {
 }
 
 // readFrom returns the committed records from an offset on.
-func (n *node) readFrom(topic string, partition int32, offset int64) (records []*kgo.Record) {
-	conn, err := harness.Dial(n.Address, harness.Timeout)
+func (n *node) readFrom(topic string, partition int32, offset int64) []*kgo.Record {
+	records, err := n.tryRead(topic, partition, offset)
 	harness.Must(n.t, err)
+	return records
+}
+
+// tryRead is readFrom that returns the partition's error.
+func (n *node) tryRead(topic string, partition int32, offset int64) (records []*kgo.Record, err error) {
+	conn := n.dial()
 	defer conn.Close()
 	options := kgo.ProcessFetchPartitionOpts{IsolationLevel: kgo.ReadCommitted(), Topic: topic, Partition: partition, Offset: offset}
 	for {
@@ -175,10 +225,12 @@ func (n *node) readFrom(topic string, partition int32, offset int64) (records []
 		harness.Must(n.t, err)
 		harness.Must(n.t, resp.ReadFrom(slices.Clone(frame[4:]))) // the records outlive the connection's buffer
 		fetched, next := kgo.ProcessFetchPartition(options, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-		harness.Must(n.t, fetched.Err)
+		if fetched.Err != nil {
+			return nil, fmt.Errorf("read %s-%d: %w", topic, partition, fetched.Err)
+		}
 		records = append(records, fetched.Records...)
 		if next >= fetched.LastStableOffset {
-			return records
+			return records, nil
 		}
 		if next == options.Offset {
 			n.t.Fatalf("%s-%d returns nothing at offset %d, below %d", topic, partition, next, fetched.LastStableOffset)

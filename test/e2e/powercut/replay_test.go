@@ -5,16 +5,23 @@ package powercut
 import (
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
+	"kaasd/internal/codec/record"
 	"kaasd/test/harness"
 	"kaasd/test/harness/slowdisk"
+	"kaasd/test/soak"
 )
 
 const (
@@ -75,7 +82,7 @@ func TestReplacedTailIsNoLoss(t *testing.T) {
 	})
 }
 
-// The first start after the cut finds no space for the replay.
+// The first start after the cut finds no space for the replay. On btrfs, a start needs some, and gets it.
 func TestFullDiskLosesNothing(t *testing.T) {
 	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
 		n := startNode(t, binary, mountSmallVolume(t, kind))
@@ -89,17 +96,24 @@ func TestFullDiskLosesNothing(t *testing.T) {
 				t.Fatal("the disk does not fill")
 			}
 		}
-		n.cutPower()
-		n.volume.fill(t, 0)
-		harness.Must(t, n.Start())
-		for _, series := range lossSeries[:2] { // partitions may be offline
-			if got := n.Metrics(t)[series]; got != 0 {
-				t.Errorf("%s: got %v on the full disk, want 0", series, got)
+		n.Kill()
+		n.volume.cutPower(t)
+		if slices.Contains(overwritesInPlace, kind) {
+			n.changeBootID()
+			n.volume.fill(t, 0)
+			harness.Must(t, n.Start())
+			for _, series := range lossSeries[:2] { // partitions may be offline
+				if got := n.Metrics(t)[series]; got != 0 {
+					t.Errorf("%s: got %v on the full disk, want 0", series, got)
+				}
 			}
+			n.Kill()
+			n.volume.cutPower(t)
 		}
-		n.cutPower()
 
 		harness.Must(t, os.RemoveAll(filepath.Join(n.volume.Dir, fillerDir)))
+		harness.Run(t, harness.Command("sync", "--file-system", n.volume.Dir)) // btrfs frees the space only then
+		n.changeBootID()
 		n.restartAndCheck(tp)
 		tp.writeAndCut()
 		n.restartAndCheck(tp)
@@ -203,5 +217,98 @@ func TestMorePartitionsThanFileDescriptors(t *testing.T) {
 		}
 		n.stopAndVerify()
 		checkOutput()
+	})
+}
+
+// One burst opens more logs than the connections leave descriptors for. The connections then stay, and are idle.
+func TestBurstLeavesDescriptorsForOtherLogs(t *testing.T) {
+	soak.Only(t)
+	const partitions, connections, limit = 1000, 699, 30 * time.Second
+	disk := slowdisk.Mount(t, "ext4")
+	n := newNode(t, harness.Binary(t), &volume{disk.Volume}, "")
+	n.Launcher = []string{"prlimit", "--nofile=1024"}
+	n.Run(t)
+	tp := n.createTopic("wide", partitions, nil)
+	producer := n.dial()
+	var burst []*harness.Conn
+	for range connections {
+		conn := n.dial()
+		harness.Must(t, conn.RoundTrip(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{})) // it has its descriptor
+		burst = append(burst, conn)
+	}
+	batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, []byte("burst")).Batch()
+	n.Pause() // the requests then arrive at once on any machine
+	for p, conn := range burst {
+		_, err := conn.Write(harness.ProduceFrame(harness.Timeout, batch, tp.name, int32(p)))
+		harness.Must(t, err)
+	}
+	n.Resume()
+	for _, conn := range burst {
+		if err := conn.AwaitAck(); !errors.Is(err, kerr.KafkaStorageError) { // which a client retries
+			harness.Must(t, err)
+		}
+	}
+
+	start := time.Now()
+	for _, p := range tp.partitions {
+		frame := harness.ProduceFrame(harness.Timeout, batch, tp.name, p)
+		for err := producer.Produce(frame); err != nil; err = producer.Produce(frame) {
+			if time.Since(start) > limit {
+				t.Fatalf("wide-%d still fails %v after the burst: %v", p, limit, err)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	t.Logf("all partitions took a record within %v", time.Since(start))
+	resp, err := (&http.Client{Timeout: limit}).Get("http://" + n.HTTP + "/readyz")
+	harness.Must(t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("/readyz: got %s, want 200", resp.Status)
+	}
+	if got := n.countRecords(tp.name); got < partitions { // as a new client
+		t.Errorf("got %d records, want at least %d", got, partitions)
+	}
+	n.checkReportsNoLoss()
+}
+
+// The cut leaves zeros of an append that was never acknowledged. Each start then gets further before it is
+// killed, as by a startup probe, until one is ready.
+func TestKillsDuringTheRecoveryAreNoLoss(t *testing.T) {
+	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
+		disk := slowdisk.Mount(t, kind)
+		n := startNode(t, binary, &volume{disk.Volume})
+		torn := n.createTopic("torn", 1, nil)
+		n.createTopic("transfers", 1, nil)
+		torn.write(100_000) // the write-ahead log has no copy that could replace the zeros
+		transfer := newClient(t, n.Address, kgo.TransactionalID("transfer"), kgo.TransactionTimeout(harness.Timeout))
+		_, err := beginTransaction(t.Context(), transfer, "open", "transfers")
+		harness.Must(t, err)
+		n.Kill()
+		n.overwrite(n.files("torn-0/*.log")[0], n.bytesOf("torn-0/*.log"), make([]byte, 100_000))
+		n.cutPower()
+
+		disk.SlowWithFlushes(slowdisk.CloudBytesPerSecond, 10*time.Millisecond)
+		isReady := func() bool { return strings.Contains(n.Output(), "kaasd ready") }
+		for flushes, ready := int64(1), false; !ready; flushes++ {
+			last := harness.CountDiskRequests(t, disk.Dir).Flushes + flushes
+			harness.Must(t, n.Launch())
+			for n.Running() && !isReady() && harness.CountDiskRequests(t, disk.Dir).Flushes < last {
+				time.Sleep(2 * time.Millisecond)
+			}
+			if !n.Running() {
+				t.Fatalf("start %d has failed", flushes)
+			}
+			n.Kill()
+			ready = isReady()
+			if strings.Contains(n.Output(), "writes were lost") {
+				t.Errorf("start %d reports lost writes:\n%s", flushes, n.Tail())
+			}
+		}
+		disk.Fast()
+		n.restartAndCheck(torn)
+		harness.Must(t, transfer.EndTransaction(t.Context(), kgo.TryCommit))
+		harness.Must(t, n.WaitUntil(func() bool { return slices.Contains(n.readCommitted("transfers", 0), "open") }))
+		n.stopAndVerify()
 	})
 }

@@ -3,11 +3,14 @@
 package powercut
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"kaasd/test/harness"
 	"kaasd/test/soak"
@@ -25,8 +28,18 @@ func mountVolume(t *testing.T, kind string) *volume {
 // cutPower discards what has not been written to the image. No file may be open.
 func (v *volume) cutPower(t *testing.T) {
 	t.Helper()
-	harness.Must(t, v.ShutDown())
+	v.shutDown(t)
 	v.remount(t)
+}
+
+// shutDown skips the test on a kernel that cannot shut down btrfs.
+func (v *volume) shutDown(t *testing.T) {
+	t.Helper()
+	err := v.ShutDown()
+	if errors.Is(err, unix.ENOTTY) {
+		t.Skipf("this kernel cannot shut down the file system: %v", err)
+	}
+	harness.Must(t, err)
 }
 
 // remount empties the page cache of the volume. No file may be open.
@@ -51,7 +64,12 @@ func (v *volume) detach(t *testing.T) {
 
 // It calls only the check, so that a fault in it shuts nothing down.
 func TestVolumeRecognizesOnlyItsOwnImage(t *testing.T) {
-	v, other := mountVolume(t, "ext4"), mountVolume(t, "ext4")
+	for _, kind := range []string{"ext4", "btrfs"} { // which names its device in another way
+		t.Run(kind, func(t *testing.T) { checkOnlyOwnImage(t, mountVolume(t, kind), mountVolume(t, kind)) })
+	}
+}
+
+func checkOnlyOwnImage(t *testing.T, v, other *volume) {
 	for dir, want := range map[string]bool{v.Dir: true, other.Dir: false, filepath.Dir(v.Dir): false} {
 		f, err := os.Open(dir)
 		harness.Must(t, err)
