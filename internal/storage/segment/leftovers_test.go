@@ -158,20 +158,20 @@ func TestPowerCutAfterRecoveryOfDeletionLeavesNoGap(t *testing.T) {
 	})
 }
 
-// A shutdown does not sync the removals, and the next start loads no log.
-func TestPowerCutAfterShutdownLeavesNoGap(t *testing.T) {
+// In a directory of 0.13.0, only the checkpoint has the start offset.
+func TestSegmentBelowCheckpointedStartLeavesNoGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := deletions["retention"]
 		c, l := d.fill(t, sixSegments)
+		expired, err := vfs.ReadFile(c, firstSegment, 1<<20)
+		must(t, err)
 		d.delete(t, c, l)
 		stop(t, l.store)
-		for seed := range uint64(30) {
-			after := c.AfterPowerCut(seed)
-			wantVerified(t, after)
-			_ = after.Remove(path.Join(l.dir(), startFile)) // as in 0.13.0, where only the checkpoint has the start
-			if start := d.wantNoLoss(t, testOptions(after, "/data")); start != 4 {
-				t.Errorf("seed %d: got the start %d, want 4", seed, start)
-			}
+		must(t, c.Remove(path.Join(l.dir(), startFile)))
+		must(t, vfs.WriteFile(c, firstSegment, expired))
+		wantVerified(t, c)
+		if start := d.wantNoLoss(t, testOptions(c, "/data")); start != 4 {
+			t.Errorf("got the start %d, want 4", start)
 		}
 	})
 }
