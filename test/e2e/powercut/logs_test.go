@@ -71,6 +71,8 @@ func TestPowerCutsWithFileSystemOptions(t *testing.T) {
 		{Kind: "ext4", Mount: "lazytime"},
 		{Kind: "ext4", Mkfs: "-O inline_data,bigalloc -I 1024"},
 		{Kind: "xfs", Mount: "lazytime,noatime,logbsize=256k"},
+		{Kind: "btrfs", Mount: "compress=zstd"},
+		{Kind: "btrfs", Mount: "nodatacow"},
 	} {
 		name := strings.ReplaceAll(format.Kind+" "+format.Mkfs+format.Mount, ",", " ") // data.dir has no commas
 		t.Run(name, func(t *testing.T) {
