@@ -113,6 +113,9 @@ func (n *thinNode) evictSegments() {
 // restart follows the manual. Once the pages of a failed sync are evicted, ext4 can refuse to read
 // their file until a remount. The broker must report that, and leave the file alone.
 func (n *thinNode) restart() {
+	if errors.Is(unix.Access(n.DataDir, unix.W_OK), unix.EROFS) { // as btrfs is after it has failed to write its metadata
+		n.volume.remount(n.t)
+	}
 	harness.Must(n.t, n.Start())
 	isUnreadable := func(name string) bool {
 		_, err := os.ReadFile(name)
@@ -181,8 +184,11 @@ func TestFailedSyncLosesNothing(t *testing.T) {
 		return
 	}
 	binary := harness.Binary(t)
-	for _, kind := range []string{"ext4", "xfs"} {
+	for _, kind := range []string{"ext4", "xfs", "btrfs"} {
 		for _, flush := range []string{"", "interval"} {
+			if kind == "btrfs" && flush == "interval" { // its remount takes what was acknowledged from memory
+				continue
+			}
 			for _, stop := range []string{"killed", "stopped", "evicted"} {
 				t.Run(kind+"/"+cmp.Or(flush, "default")+"/"+stop, func(t *testing.T) {
 					n := startThinNode(t, binary, kind, flush)
