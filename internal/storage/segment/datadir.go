@@ -94,9 +94,9 @@ func encodeMetadata(id kafka.TopicID) []byte {
 }
 
 // readMetadata returns the topic ID of a partition directory, or zero if the file is
-// missing or a power failure left it blank.
+// missing or a power failure left it blank or unreadable.
 func readMetadata(fsys vfs.FS, dir string) (kafka.TopicID, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, metadataFile), maxSmallFileBytes)
+	raw, err := vfs.SalvageFile(fsys, path.Join(dir, metadataFile), maxSmallFileBytes)
 	if isNotExist(err) {
 		return kafka.TopicID{}, nil
 	}

@@ -14,7 +14,8 @@
 //	                                guessed.ids
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
-//	  wal/                          see package wal; empty after a clean shutdown
+//	  wal/                          see package wal; has no groups after a clean shutdown
+//	    spare                       holds space for a replay, but has no size; see spare.go
 //	  .control/                     while the broker runs; see package control
 //	  .backup.<kind>, .linked/      times of backups, and a linked one; see package backup
 //	  <topic>-<partition>/
@@ -70,7 +71,13 @@
 //
 // After a crash, each log is recovered from its files, gets the copies that continue it, and is synced
 // (wal_replay.go). Only then does wal.epoch move past the old runs. If one log fails, all of their files
-// stay for the next startup.
+// stay for the next startup. boot.id and all.synced describe the crashed run until then too (endRecovery).
+//
+// A replay needs the space that the crash has taken from the segments. The spare file holds it, and each
+// startup frees that first. A log whose replay does not fit all the same is offline until it does.
+//
+// After a crash, a block that the disk cannot read counts as one with a wrong checksum. In a segment, it is
+// reported as a loss unless the WAL replaces it.
 //
 // Recovery reads the leader epochs above the checkpoint's recovery point from the batches.
 // So a sync does not write their file, but a checkpoint does so first (epoch_save.go). If
@@ -104,7 +111,15 @@
 //
 // # Failed syncs
 //
-// After a failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
+// A sync flushes the cache of the whole disk. If that fails, the disk may have lost unsynced blocks of any
+// file, and only the caller gets an error. So the store counts the failed syncs of all files (flush_watch.go).
+// After one, each log checks its unsynced batches and writes them again before its next sync, which follows at
+// once (flush_repair.go). If the page cache has lost them too, the log goes offline, and the WAL keeps its copies.
+//
+// A sync that has overlapped the failure is repeated. Its error can come late, so neither the checkpoint nor
+// the WAL's release relies on a sync until all that have overlapped it have ended.
+//
+// After a file's own failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
 // next process, but no later sync writes them. So the log goes offline, and recovery takes these
 // steps for each segment with batches above the recovery point (recover_rewrite.go):
 //
@@ -131,7 +146,7 @@
 // Internal logs and writes under FlushOS take no turns.
 //
 // Heavy early writes also flush the disk's own cache as they go (write_cache.go). That makes nothing
-// durable either. If such a flush fails, so does the next sync of each file that has been written early.
+// durable either.
 //
 // # Lost writes
 //
@@ -190,7 +205,7 @@
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index
 //
-// Store.propsMu and the locks of the remover follow Log.mu.
+// Store.propsMu and the locks of the spare file and the remover follow Log.mu.
 // Then come committer.mu and groupCommit.mu, in that order. Store.mu, fileCache.mu, indexCache.mu and
 // WaiterSet.mu come last. The backlog follows committer.mu, and precedes only the locks of Store.turns.
 // A slot of Store.turns or Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache

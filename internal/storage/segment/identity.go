@@ -8,6 +8,7 @@ import (
 	"path"
 	"strconv"
 
+	"kaasd/internal/storage/segment/wal"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -41,7 +42,7 @@ func (e *NoPropertiesError) Error() string {
 // readPropertiesFile returns the content of meta.properties, or nil if no broker has finished its first
 // startup on dir. Only that file says whether writes were lost, so logs without it are an error.
 func readPropertiesFile(fsys vfs.FS, dir string) ([]byte, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	raw, err := vfs.SalvageFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
 	if err != nil && !isNotExist(err) {
 		return nil, fmt.Errorf("read %s: %w", propertiesFile, err)
 	}
@@ -50,6 +51,9 @@ func readPropertiesFile(fsys vfs.FS, dir string) ([]byte, error) {
 	}
 	for _, segment := range FirstSegments(fsys, dir) {
 		return nil, &NoPropertiesError{dir, segment}
+	}
+	if name, ok := wal.AnyFile(fsys, walDir(dir)); ok { // it may have the only records
+		return nil, &NoPropertiesError{dir, name}
 	}
 	return nil, nil
 }

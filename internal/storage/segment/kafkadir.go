@@ -25,7 +25,7 @@ func RejectKafkaDir(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("list data directory %s: %w", dir, err)
 	}
-	meta, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	meta, err := vfs.SalvageFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
 	if err != nil && !isNotExist(err) {
 		return fmt.Errorf("read %s: %w", propertiesFile, err)
 	}

@@ -33,21 +33,22 @@ type Log struct {
 	serving         atomic.Bool // loaded, with offsets published
 	start, end, hw  atomic.Int64
 	rewrites        atomic.Uint64
-	firstUnstable   atomic.Int64                   // see producer.State.Advance
-	appendingSince  atomic.Int64                   // Unix ns; 0 unless an append holds mu
-	checkpointedTo  atomic.Int64                   // the recovery point in the last checkpoint of this process
-	checkedEnd      atomic.Int64                   // the end offset at the load, or at the last findVanished
-	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
-	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded
-	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded
-	positions       *positionCache                 // set before segs
-	failed          atomic.Pointer[failure]        // non-nil once the log is offline
-	loadFailed      atomic.Pointer[failure]        // non-nil if the last attempt to load it has failed
-	deleted         atomic.Bool                    // set with syncMu and mu
-	dirty           atomic.Bool                    // in Store.dirty
-	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
-	writingCopied   atomic.Bool                    // see writeCopied
-	retentionQueued atomic.Bool                    // in Store.rolled
+	firstUnstable   atomic.Int64                    // see producer.State.Advance
+	appendingSince  atomic.Int64                    // Unix ns; 0 unless an append holds mu
+	checkpointedTo  atomic.Int64                    // the recovery point in the last checkpoint of this process
+	checkedEnd      atomic.Int64                    // the end offset at the load, or at the last findVanished
+	abortRange      atomic.Pointer[producer.Range]  // see producer.State.Aborts; nil until loaded
+	segs            atomic.Pointer[[]*segment]      // copy-on-write; nil until loaded
+	epochs          atomic.Pointer[storage.Epochs]  // copy-on-write; nil until loaded
+	positions       *positionCache                  // set before segs
+	failed          atomic.Pointer[failure]         // non-nil once the log is offline
+	loadFailed      atomic.Pointer[failure]         // non-nil if the last attempt to load it has failed
+	unconfirmed     atomic.Pointer[unconfirmedSync] // set with syncMu
+	deleted         atomic.Bool                     // set with syncMu and mu
+	dirty           atomic.Bool                     // in Store.dirty
+	flushing        atomic.Bool                     // the flusher has taken it, and has not synced it yet
+	writingCopied   atomic.Bool                     // see writeCopied
+	retentionQueued atomic.Bool                     // in Store.rolled
 
 	waiters storage.WaiterSet
 	commit  committer
@@ -150,16 +151,11 @@ func (l *Log) lockReady() error {
 func (l *Log) startServing() error {
 	mustSync := l.cfg.Load().Flush == storage.FlushAlways || l.copies != nil
 	if mustSync && l.recoveryPoint < l.end.Load() {
-		j := l.takeJob(true)
-		err := l.runJob(j)
-		if transient(err) {
-			return l.requeueJob(j, err)
+		if err := l.syncBeforeServing(); err != nil {
+			return err
 		}
-		if err != nil {
-			return l.failPermanently("sync", err)
-		}
-		l.finishJob(j)
 	}
+	l.loadFailed.Store(nil)
 	l.copies = nil
 	l.hw.Store(l.end.Load())
 	for _, s := range l.segments() {
@@ -168,6 +164,31 @@ func (l *Log) startServing() error {
 	l.offsetsKnown.Store(true)
 	l.serving.Store(true)
 	l.waiters.Moved() // recovery may have found other offsets than the checkpoint has
+	return nil
+}
+
+// syncBeforeServing makes the recovered batches durable. The caller holds syncMu and mu.
+func (l *Log) syncBeforeServing() error {
+	j := l.takeJob(true)
+	run := func() error { return l.runJob(j) }
+	err := l.store.flushes.confirm(run)
+	if errors.Is(err, vfs.ErrFull) { // the indexes can wait for space, because reads find them in memory
+		j.onlyBatches = true
+		err = l.store.flushes.confirm(run)
+	}
+	switch {
+	case transient(err):
+		l.loadFailed.Store(&failure{err})
+		return l.requeueJob(j, err)
+	case err != nil:
+		return l.failPermanently("sync", err)
+	case j.onlyBatches:
+		_ = l.requeueJob(j, vfs.ErrFull)
+		l.commit.advance(l, position{j.last, j.size, j.end})
+	default:
+		j.markSynced()
+		l.finishJob(j)
+	}
 	return nil
 }
 
@@ -203,6 +224,10 @@ func (l *Log) fail(err error) {
 func (l *Log) failPermanently(op string, err error) error {
 	hidden := kafka.Hide(kafka.KafkaStorageError, err)
 	l.fail(hidden)
+	// Under FlushAlways, an earlier sync or the WAL has all that was acknowledged.
+	if op != "sync" || !l.store.o.FlushAlways || !l.store.props.Load().allSynced {
+		l.store.lostAcknowledged.Store(true)
+	}
 	l.store.markUnhealthy(l.tp, err)
 	l.store.metrics.errors.WithLabelValues(op).Inc()
 	l.logger().Error("partition is offline until restart: "+op+" failed", zap.Error(err))

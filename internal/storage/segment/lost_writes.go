@@ -19,7 +19,7 @@ func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
 // MayHaveLostWrites reports whether acknowledged writes of an earlier run may be gone:
 //
 //   - The directory is a backup, or MarkRestored or MarkLostWrites was called.
-//   - An fsync failed.
+//   - An fsync failed without Options.FlushAlways, or a file has vanished.
 //   - The run ended uncleanly without Options.FlushAlways, and either the kernel may have
 //     restarted since, a log is shorter than at that run's last checkpoint, or a log has
 //     damage that a killed process cannot leave.
@@ -27,7 +27,9 @@ func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
 //     or a log has damage although the kernel has not restarted.
 //
 // It stays true across restarts until AcknowledgeLostWrites.
-func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites || s.Healthy() != nil }
+func (s *Store) MayHaveLostWrites() bool {
+	return s.props.Load().lostWrites || s.lostAcknowledged.Load()
+}
 
 // MarkLostWrites durably sets MayHaveLostWrites. It must precede the appends of producers.
 func (s *Store) MarkLostWrites() error {
@@ -50,26 +52,35 @@ func (p *properties) markLost() {
 	p.lostEpoch = p.epoch
 }
 
+func (s *Store) hasDiskFailed() bool { return s.Healthy() != nil || s.flushes.failures.Load() > 0 }
+
 // saveFailure notes a failed sync for the next startup. The disk may reject that too, so each
 // checkpoint and the shutdown try again.
 func (s *Store) saveFailure() {
-	if s.Healthy() != nil {
-		_ = s.updateProperties(func(p *properties) { p.lostWrites = true })
+	if !s.hasDiskFailed() {
+		return
 	}
+	_ = s.updateProperties(func(p *properties) {
+		p.lostWrites = p.lostWrites || s.lostAcknowledged.Load()
+		if p.allSynced {
+			p.bootID = "" // the tail of a log may now be torn, as after a power failure
+		}
+	})
 }
 
 // noteLostWrites sets MayHaveLostWrites if a truncation in seg may take acknowledged batches. That
 // finds a failed sync which the disk has kept saveFailure from noting. replaced says that the WAL has the tail.
 func (r *recovery) noteLostWrites(seg *segment, reason error, replaced bool) error {
 	s := r.l.store
-	if !s.live || s.clean || s.strict(r.l.tp) || s.props.Load().lostWrites {
+	if !s.live || s.clean || s.strict(r.l.tp) && !r.unreadable || s.props.Load().lostWrites {
 		return nil
 	}
 	interruptedAppend := seg == r.list[len(r.list)-1] && errors.Is(reason, record.ErrIncomplete)
 	// Without a reboot, the page cache has kept all writes, so this is a bad block and not a torn tail.
 	rebooted := s.lastRun.bootID == "" || s.lastRun.bootID != s.o.BootID
 	unacknowledged := interruptedAppend || s.lastRun.allSynced && (rebooted || replaced)
-	if unacknowledged && !r.syncedPastEnd() {
+	// An unreadable block may have had synced batches too.
+	if unacknowledged && !r.syncedPastEnd() && (replaced || !r.unreadable) {
 		return nil
 	}
 	r.l.logger().Warn("writes were lost; recovering as after a power failure",
@@ -80,7 +91,7 @@ func (r *recovery) noteLostWrites(seg *segment, reason error, replaced bool) err
 
 // AcknowledgeLostWrites durably resets MayHaveLostWrites.
 func (s *Store) AcknowledgeLostWrites() error {
-	return s.updateProperties(func(p *properties) { p.lostWrites = s.Healthy() != nil })
+	return s.updateProperties(func(p *properties) { p.lostWrites = s.lostAcknowledged.Load() })
 }
 
 // detectLostWrites checks that the recovered logs have everything that the last run had written
@@ -92,10 +103,14 @@ func (s *Store) detectLostWrites(logs []*Log) error {
 	if s.lastRun.allSynced {
 		return nil
 	}
+	crashed := s.lastRun.epoch
+	if s.lastRun.hasWAL {
+		crashed = s.lastRun.walEpoch // an interrupted recovery leaves it alone
+	}
 	for _, l := range logs {
 		m := l.checkpointed
 		// The entry of an earlier run may predate a loss that has been repaired.
-		if m == nil || m.epoch != s.lastRun.epoch || l.state == nil || l.end.Load() >= m.end {
+		if m == nil || m.epoch < crashed || l.state == nil || l.end.Load() >= m.end {
 			continue
 		}
 		l.logger().Warn("writes were lost; recovering as after a power failure",

@@ -52,9 +52,10 @@ func TestProducerResumesAfterItsSyncedBatchesAreLost(t *testing.T) {
 }
 
 func TestLogBelowItsCheckpointShowsLostWrites(t *testing.T) {
-	for name, tt := range map[string]struct{ snapshot, always, want bool }{
+	for name, tt := range map[string]struct{ snapshot, always, interrupted, want bool }{
 		"killed":          {},
 		"volume snapshot": {snapshot: true, want: true},
+		"second start":    {snapshot: true, interrupted: true, want: true},
 		"never committed": {snapshot: true, always: true},
 	} {
 		fs := vfs.NewCrash("/data")
@@ -69,6 +70,13 @@ func TestLogBelowItsCheckpointShowsLostWrites(t *testing.T) {
 		o.FS = fs.AfterKill()
 		if tt.snapshot {
 			o.FS = fs.AfterPowerCut(0)
+		}
+		if tt.interrupted {
+			first := o
+			first.Topics = func(*Store) ([]Topic, error) { return nil, errInjected }
+			if _, err := Open(first, nop, nil); err == nil {
+				t.Fatal("the first start was not interrupted")
+			}
 		}
 		s = openStore(t, o)
 		if got := s.MayHaveLostWrites(); got != tt.want {

@@ -10,7 +10,7 @@ import (
 
 // errorKinds are the label values of kaasd_storage_errors_total. All are exported from
 // startup.
-var errorKinds = []string{"append", "check", "cut", "delete", "full", "gap", "open", "read", "retain", "sync", "truncate", "wal"}
+var errorKinds = []string{"append", "check", "cut", "delete", "flush", "full", "gap", "open", "read", "retain", "sync", "truncate", "wal"}
 
 type metrics struct {
 	errors *prometheus.CounterVec

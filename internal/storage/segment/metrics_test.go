@@ -103,7 +103,7 @@ func TestLogIsOfflineUntilItLoads(t *testing.T) {
 	for _, tt := range []struct {
 		err  error
 		want int
-	}{{errInjected, 1}, {vfs.ErrFull, 0}, {vfs.ErrDescriptors, 0}} {
+	}{{errInjected, 1}, {vfs.ErrFull, 1}, {vfs.ErrDescriptors, 0}} {
 		c := vfs.NewCrash("/data")
 		o := testOptions(c, "/data")
 		s := openStore(t, o)

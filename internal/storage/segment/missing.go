@@ -107,7 +107,7 @@ func readSegmentEnd(fsys vfs.FS, name string, base, verifyFrom int64) (int64, er
 	if err != nil {
 		return 0, err
 	}
-	w := newScanner(file, size)
+	w := newScanner(&vfs.Salvaged{File: file}, size)
 	defer w.close()
 	end := base
 	for pos := int64(0); ; {

@@ -72,6 +72,7 @@ func (r *recovery) plan() error {
 			return err
 		}
 		seg.size.Store(size)
+		seg.synced.size = size // the scan syncs what may not be
 		if i+1 < len(r.bases) {
 			seg.next.Store(r.bases[i+1])
 		}
@@ -183,7 +184,7 @@ func (r *recovery) readProducers() error {
 		if offset < r.bases[0] || offset > max(r.verifyFrom, r.bases[0]) {
 			continue
 		}
-		raw, err := vfs.ReadFile(r.fs, r.l.snapshotPath(offset), maxSnapshotBytes)
+		raw, err := vfs.SalvageFile(r.fs, r.l.snapshotPath(offset), maxSnapshotBytes)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -47,13 +48,15 @@ func (r *recovery) rewriteSegment(seg *segment, w *scanner, pos int64) error {
 	if (err == nil && !shared) || errors.Is(err, vfs.ErrFull) {
 		err = r.rewrite(w.file, pos)
 	}
+	var file vfs.File
 	if err == nil {
-		w.file, err = seg.acquire() // unshare has replaced the file
+		file, err = seg.acquire() // unshare has replaced the file
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errRewrite, err)
 	}
 	seg.release() // the scan holds another reference
+	w.file = r.salvage(file)
 	w.n = 0
 	r.rewritten = seg
 	return nil
@@ -67,7 +70,7 @@ func (r *recovery) rewriteTopicID() error {
 	if !r.l.store.live || !r.hadID || synced {
 		return nil
 	}
-	file, err := r.fs.OpenWrite(path.Join(r.dir, metadataFile))
+	file, err := r.l.store.files.fs.OpenWrite(path.Join(r.dir, metadataFile))
 	if err != nil {
 		return err
 	}
@@ -84,17 +87,80 @@ func (r *recovery) rewrite(file vfs.File, pos int64) error {
 	if err != nil {
 		return err
 	}
-	for range 2 {
-		if err := r.copyRange(io.NewOffsetWriter(file, pos), file, pos, size); err != nil {
-			return err
+	flushes := r.l.store.flushes
+	var copyErr error
+	write := func() error {
+		copyErr = r.copyRange(&readableWriter{file, pos}, file, pos, size)
+		if copyErr != nil {
+			return copyErr
 		}
-		err = file.Sync()
-		if err == nil {
-			return nil
+		return flushes.sync(file.Sync)
+	}
+	for range 2 {
+		err = flushes.confirm(write)
+		if err == nil || copyErr != nil {
+			return err
 		}
 	}
 	return r.l.failPermanently("sync", err)
 }
+
+// sync puts a segment on the disk that the recovery has changed.
+func (r *recovery) sync(seg *segment) error {
+	s := r.l.store
+	return s.flushes.confirm(func() error { return s.syncSegment(seg.end(), writebackStep) })
+}
+
+// salvage makes the unreadable blocks of a segment read as zeros, so that they count as damage. A power failure
+// can leave one where the disk was writing. After a clean shutdown, the log stays offline instead.
+func (r *recovery) salvage(file vfs.File) vfs.File {
+	if s := r.l.store; s.clean || !s.live {
+		return file
+	}
+	return &vfs.Salvaged{File: file}
+}
+
+func badBlocks(file vfs.File) int64 {
+	if s, ok := file.(*vfs.Salvaged); ok {
+		return s.BadBlocks()
+	}
+	return 0
+}
+
+// mayEndInBadBlock reports whether a synced batch that ends at a position needs its checksum verified. A power
+// failure during a later append can have destroyed the block that both share.
+func mayEndInBadBlock(w *scanner, end int64) bool {
+	file, ok := w.file.(*vfs.Salvaged)
+	if ok && end > w.at+int64(w.n) {
+		_, _ = file.ReadAt(make([]byte, 1), end-1) // the next header meets any other error
+	}
+	return badBlocks(w.file) > 0
+}
+
+// readableWriter writes what has been read from a file over itself, except for its bad blocks. Zeros in
+// their place would hide that they may have had acknowledged batches.
+type readableWriter struct {
+	file vfs.File
+	pos  int64
+}
+
+func (w *readableWriter) Write(p []byte) (written int, err error) {
+	for err == nil && written < len(p) {
+		part := p[written:]
+		mayBeBad := badBlocks(w.file) > 0
+		if mayBeBad {
+			part = part[:min(int64(len(part)), vfs.BlockSize-w.pos%vfs.BlockSize)]
+		}
+		if !mayBeBad || !isZeros(part) {
+			_, err = w.file.WriteAt(part, w.pos)
+		}
+		written += len(part)
+		w.pos += int64(len(part))
+	}
+	return written, err
+}
+
+func isZeros(p []byte) bool { return len(bytes.TrimLeft(p, "\x00")) == 0 }
 
 // copyRange copies the bytes [pos, end) of a file.
 func (r *recovery) copyRange(to io.Writer, from vfs.File, pos, end int64) error {
@@ -126,7 +192,7 @@ func (r *recovery) copyToFile(name string, seg *segment, pos, end int64) error {
 	}
 	err = to.Truncate(0)
 	if err == nil {
-		err = r.copyRange(io.NewOffsetWriter(to, 0), from, pos, end)
+		err = r.copyRange(io.NewOffsetWriter(to, 0), r.salvage(from), pos, end)
 	}
 	if err == nil {
 		// Otherwise a power failure after the rename could lose batches that were synced.

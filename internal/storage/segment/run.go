@@ -23,6 +23,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { s.cleaner.Run(ctx); return nil })
 	g.Go(func() error { s.runRetention(ctx); return nil })
 	g.Go(func() error { s.runCheckpoints(ctx); return nil })
+	g.Go(func() error { s.runRepairs(ctx); return nil })
 	<-ctx.Done()
 	s.close()
 	g.Wait()
@@ -40,6 +41,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 			return
 		case <-tick.C:
 			s.checkFiles()
+			s.loadPostponed()
 			s.releaseWAL() // a backfill requests a checkpoint every second, which must not sync every quiet log
 		case <-s.stale:
 			if !ctxtime.Sleep(ctx, time.Second) {
@@ -48,6 +50,16 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 		}
 		s.saveFailure()
 		s.tryCheckpoint()
+	}
+}
+
+// loadPostponed loads the logs for whose recovery the disk had no space. One that no client uses would
+// otherwise count as offline until the next startup.
+func (s *Store) loadPostponed() {
+	for _, l := range s.all() {
+		if f := l.loadFailed.Load(); f != nil && transient(f.err) && !s.isClosing() {
+			_ = l.ready() // it logs its errors
+		}
 	}
 }
 

@@ -111,7 +111,9 @@ func TestCopyOfSharedSegmentIsDurable(t *testing.T) {
 	lose(t, o, checkpointFile)
 	last := "/data/orders-0/" + baseName(12) + logSuffix
 	edit(t, disk, last, func(b []byte) []byte { return b[:200] })
-	must(t, syncFile(disk, last))
+	file, err := disk.OpenWrite(last)
+	must(t, err)
+	must(t, file.Sync())
 	must(t, disk.SyncDir("/data/orders-0"))
 	o.FS = allShared{disk}
 	kill(openStore(t, o))

@@ -68,6 +68,7 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 		return err
 	}
 	seg.size.Store(pos)
+	seg.synced.size = pos
 	seg.next.Store(r.end)
 	r.removePending(seg)
 	if seg.live == nil {
@@ -88,7 +89,7 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 	r.st.dirDirty = true
 	// The next commit may sync only the WAL. If a power failure then brought back the old tail, its batches
 	// could take the place of the acknowledged ones.
-	if err := seg.sync(writebackStep); err != nil {
+	if err := r.sync(seg); err != nil {
 		return r.l.failPermanently("sync", err)
 	}
 	return r.fs.SyncDir(r.dir)
@@ -166,13 +167,15 @@ func (r *recovery) allZeros(seg *segment, pos int64) (bool, error) {
 	defer r.l.store.buffers.Put(buf)
 	for size := seg.size.Load(); pos < size; {
 		part := buf[:min(int64(len(buf)), size-pos)]
-		if _, err := readFull(file, part, pos); err != nil {
+		_, err := readFull(file, part, pos)
+		if vfs.IsUnreadable(err) {
+			return false, nil
+		}
+		if err != nil {
 			return false, err
 		}
-		for _, b := range part {
-			if b != 0 {
-				return false, nil
-			}
+		if !isZeros(part) {
+			return false, nil
 		}
 		pos += int64(len(part))
 	}
@@ -188,7 +191,7 @@ func (r *recovery) validBatchAfter(i int, pos int64) (bool, error) {
 			return false, err
 		}
 		data := make([]byte, seg.size.Load())
-		_, err = readFull(file, data, 0)
+		_, err = readFull(r.salvage(file), data, 0)
 		seg.release()
 		if err != nil {
 			return false, err

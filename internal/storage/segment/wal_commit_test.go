@@ -174,6 +174,7 @@ func TestRequestToNewAndRolledLogsTakesOneFlush(t *testing.T) {
 		rolling.SegmentBytes = 100
 		logs := openTopicOf(t, s, limitedLedger(), "orders", 200, rolling)
 		commitAll(t, logs[:1], "creates the WAL")
+		must(t, s.spare.hold(spareStep)) // each step takes a sync
 		for _, value := range []string{"new", "rolled"} {
 			if got := syncCalls(c, func() { commitAll(t, logs, value) }); !slices.Equal(got, []string{"sync wal"}) {
 				t.Errorf("%s: got %q, want one sync of the WAL", value, got)

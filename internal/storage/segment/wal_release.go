@@ -35,7 +35,7 @@ func (l walLog) SyncedTo() (offset int64, offline bool) {
 		return math.MaxInt64, false
 	}
 	offline = l.failed.Load() != nil // first, so that the offset is final
-	return l.commit.syncedEnd.Load(), offline
+	return l.confirmed(l.commit.syncedEnd.Load()), offline
 }
 
 // writeCopied begins an early write if one is due after a commit through the WAL.
@@ -102,11 +102,12 @@ func (s *Store) releaseLocked() {
 		}
 		running++
 		wg.Go(func() {
-			_ = l.sync(true) // it logs its errors, and the WAL keeps the copies
+			_ = l.syncUnconfirmed(true) // it logs its errors, and the WAL keeps the copies
 			synced <- struct{}{}
 		})
 	}
 	wg.Wait()
+	s.flushes.overlap().wait() // it confirms those syncs
 	if !s.isClosing() {
 		s.syncs.Resize(s.o.FlushThreads)
 	}

@@ -23,10 +23,16 @@ func walDir(dataDir string) string { return path.Join(dataDir, wal.Dir) }
 // prepareWAL creates the WAL's directory, and notes in p which of its files count. The caller
 // then makes both durable.
 func (s *Store) prepareWAL(p *properties) error {
+	if p.hasWAL {
+		s.spare.free()
+	}
 	if p.hasWAL && !s.clean {
 		var err error
 		if s.replay, err = wal.Read(s.o.FS, walDir(s.o.Dir), p.walEpoch); err != nil {
 			return fmt.Errorf("read the write-ahead log: %w", err)
+		}
+		if n := s.replay.BadBlocks; n > 0 {
+			s.log.Warn("skipping unreadable blocks of the write-ahead log (check the disk)", zap.Int64("blocks", n))
 		}
 		if s.replay.Damage != "" {
 			s.log.Error("the write-ahead log is damaged, and acknowledged records may be lost; recovering as after lost writes",
@@ -50,28 +56,29 @@ func (s *Store) prepareWAL(p *properties) error {
 }
 
 // startWAL removes the files that have been replayed, and lets commits use the WAL.
-func (s *Store) startWAL() error {
+func (s *Store) startWAL() {
 	if !s.props.Load().hasWAL {
-		return nil
+		return
 	}
 	size := min(s.o.WALBytes, s.o.MaxUnwrittenBytes) // its logs have up to that much in the page cache
 	if total, err := s.o.FS.Total(s.o.Dir); err == nil {
 		size = min(size, total/walVolumePart)
 	}
+	s.spare.limit = 2 * size
 	if s.needsReplay() {
 		s.log.Warn("keeping the write-ahead log for the next start, because some partitions could not be recovered",
 			zap.Int64("bytes", s.replay.Bytes))
 		size -= s.replay.Bytes
-	} else if err := s.dropReplayed(); err != nil {
-		return err
+	} else {
+		s.dropReplayed()
+		_ = s.spare.hold(0) // for the metadata log; each commit tries again
 	}
 	if size <= 0 {
-		return nil
+		return
 	}
 	s.groups.wal = wal.NewWriter(wal.Options{
-		FS: s.o.FS, Dir: walDir(s.o.Dir), Epoch: s.epoch, MaxBytes: size, Allocate: s.disk.allocateWAL,
+		FS: s.o.FS, Dir: walDir(s.o.Dir), Epoch: s.epoch, MaxBytes: size, Allocate: s.disk.allocateWAL, Hold: s.spare.hold,
 	})
-	return nil
 }
 
 // needsReplay reports whether the WAL of an earlier run has the only durable copy of some batches.
@@ -83,18 +90,13 @@ func (s *Store) needsReplay() bool {
 	})
 }
 
-// dropReplayed removes the files of the earlier runs.
-func (s *Store) dropReplayed() error {
+// dropReplayed removes the files of the earlier runs, which endRecovery has made obsolete.
+func (s *Store) dropReplayed() {
 	if s.replay != nil {
 		s.replay.Close()
 		s.replay = nil
 	}
-	// If a crash left only some of the files, they would look like damage.
-	if err := s.updateProperties(func(p *properties) { p.walEpoch = s.epoch }); err != nil {
-		return err
-	}
 	s.removeWAL(s.epoch)
-	return nil
 }
 
 // removeWAL removes the files of the runs before a leader epoch, which must not count anymore.

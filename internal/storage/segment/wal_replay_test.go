@@ -25,7 +25,10 @@ import (
 func alwaysOptions(fsys vfs.FS) Options {
 	o := testOptions(fsys, "/data")
 	o.FlushAlways = true
-	o.BootID = "" // any crash may be a power failure
+	o.BootID = ""
+	if c, ok := fsys.(*vfs.Crash); ok {
+		o.BootID = c.BootID()
+	}
 	return o
 }
 
@@ -323,7 +326,8 @@ func TestDamagedWAL(t *testing.T) {
 		"last group":   {flip(3*4096 + 50), 3, false},
 		"middle group": {flip(2*4096 + 50), 2, true},
 		"first group":  {flip(4096 + 50), 1, true},
-		"first block":  {flip(5), 1, true},
+		"first block":  {flip(5), 4, false},
+		"first blocks": {func(c *vfs.Crash) { flip(5)(c); flip(4096 + 50)(c) }, 1, true},
 		"directory":    {func(c *vfs.Crash) { must(t, c.Rename("/data/wal", "/data/elsewhere")) }, 1, true},
 	} {
 		c := killedWithCopies(t).AfterPowerCut(0)
@@ -402,7 +406,7 @@ func TestReadersRefuseRecordsThatOnlyTheWALHas(t *testing.T) {
 		t.Errorf("with a torn batch: got %v, want %v", err, ErrNotReplayed)
 	}
 	damaged := c.AfterKill()
-	edit(t, damaged, firstWALFile, func(b []byte) []byte { b[5] ^= 1; return b })
+	edit(t, damaged, firstWALFile, func(b []byte) []byte { b[4096+50] ^= 1; return b })
 	if _, err := verify(damaged); err == nil || !strings.Contains(err.Error(), "is damaged") {
 		t.Errorf("with a damaged WAL: got %v", err)
 	}

@@ -1,7 +1,6 @@
 package segment
 
 import (
-	"fmt"
 	"path"
 	"sync"
 	"time"
@@ -27,16 +26,14 @@ const (
 // A disk with slow flushes pays for them even if it has no cache. Flushing such a disk less often is not safe,
 // because it may have one: Store.turns then measures the cache, and acknowledged records stay unsynced for seconds.
 //
-// A flush makes nothing durable, because it commits no file's size. But one that fails may have lost what
-// was cached of any file, and the file's own fsync need not fail again. cacheUse passes that error on.
+// A flush makes nothing durable, because it commits no file's size. The flushWatch deals with one that fails.
 type writeCache struct {
-	flushing orderedMutex // held from the start of a flush until its error is noted; precedes mu
+	flushing orderedMutex // held during a flush; precedes mu
 
-	mu     sync.Mutex
-	bytes  int64     // written since the last flush began
-	since  time.Time // the first of those writes
-	rate   float64   // bytes per second of the last flush and its writes
-	failed *failure  // the last flush that failed
+	mu    sync.Mutex
+	bytes int64     // written since the last flush began
+	since time.Time // the first of those writes
+	rate  float64   // bytes per second of the last flush and its writes
 }
 
 // isFull reports whether a flush is due. The rate of Store.turns would not do: between two flushes it
@@ -73,71 +70,30 @@ func (c *writeCache) take() (bytes int64, since time.Time) {
 }
 
 // flushIfFull counts written bytes, and calls flush if they fill the cache.
-func (c *writeCache) flushIfFull(written int64, flush func() error) error {
+func (c *writeCache) flushIfFull(written int64, flush func()) {
 	if !c.add(written) {
-		return nil
+		return
 	}
 	c.flushing.Lock()
 	defer c.flushing.Unlock()
 	bytes, since := c.take()
 	if bytes == 0 { // another step has flushed them meanwhile
-		return nil
+		return
 	}
-	err := flush()
+	flush()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The floor lets the amount at most double, so that one burst into the cache changes little.
 	c.rate = float64(bytes) / max(time.Since(since), cachedTime/2).Seconds()
-	if err != nil {
-		c.failed = &failure{fmt.Errorf("flush the disk's cache: %w", err)}
-		return c.failed.err
-	}
-	return nil
-}
-
-func (c *writeCache) lastFailure() *failure {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.failed
 }
 
 // flushCache flushes the disk that has the log. It syncs a small file beside the segments, because a
 // segment's own sync would write all of its backlog at once.
-func (l *Log) flushCache() error {
+func (l *Log) flushCache() {
 	file, err := l.store.o.FS.Open(path.Join(l.dir(), metadataFile))
 	if err != nil {
-		return nil // the log is deleted, or descriptors are scarce, and no sync relies on a flush
+		return // the log is deleted, or descriptors are scarce, and no sync relies on a flush
 	}
 	defer file.Close()
-	return file.Sync()
-}
-
-// cacheUse follows a file from its first early write to its sync. Its zero value is a file without such writes.
-type cacheUse struct {
-	cache *writeCache
-	known *failure // from before the first write
-}
-
-// begin is called before each early write.
-func (u *cacheUse) begin(c *writeCache) {
-	if u.cache == nil {
-		*u = cacheUse{cache: c, known: c.lastFailure()}
-	}
-}
-
-// end is called after the file's sync. It returns the error of a flush that may have lost early writes. That
-// can be a flush of another disk, if a partition's directory is a link.
-func (u *cacheUse) end() error {
-	c, known := u.cache, u.known
-	if c == nil {
-		return nil
-	}
-	*u = cacheUse{}
-	// A flush may have failed before the sync succeeded, and not have noted it yet.
-	c.flushing.Lock()
-	defer c.flushing.Unlock()
-	if f := c.lastFailure(); f != known {
-		return f.err
-	}
-	return nil
+	_ = l.store.flushes.sync(file.Sync)
 }

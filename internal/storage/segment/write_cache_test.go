@@ -176,7 +176,7 @@ func TestFlushOfTheCacheMakesNothingDurable(t *testing.T) {
 
 // failNextFlush makes a new log flush the cache, which reports an error after 200 ms. As on Linux, later calls
 // succeed. It returns once the flush has begun.
-func (d *slowStore) failNextFlush() *Log {
+func (d *slowStore) failNextFlush() {
 	var reported atomic.Bool
 	begun := make(chan struct{})
 	d.slow.onFlush = func(string) error {
@@ -194,33 +194,6 @@ func (d *slowStore) failNextFlush() *Log {
 	case <-time.After(time.Second):
 		d.t.Error("the cache was not flushed")
 	}
-	return l
-}
-
-func TestFailedFlushFailsTheLogsThatWereInTheCache(t *testing.T) {
-	onSlowDisk(t, 60e6, 0, func(d *slowStore) {
-		logs, writer := d.topic("shop", 3, storage.FlushInterval), newTeam("shop").writer
-		cached, synced, later := logs[0], logs[1], logs[2]
-		writeEarly := func(l *Log) {
-			d.appendMiB(l, writer, 1)
-			l.writeEarly(writer)
-		}
-		for _, l := range logs {
-			writeEarly(l)
-			must(d.t, l.sync(true))
-		}
-		writeEarly(cached)
-		flusher := d.failNextFlush()
-		_ = cached.sync(true) // its fsync ends before the flush
-		time.Sleep(time.Second)
-		appendBatch(d.t, synced, batch(1, 0, "x"))
-		writeEarly(later)
-		for l, want := range map[*Log]error{flusher: errInjected, cached: errInjected, synced: nil, later: nil} {
-			if err := l.Sync(d.ctx); !errors.Is(err, want) {
-				d.t.Errorf("%v: got %v, want %v", l.tp, err, want)
-			}
-		}
-	}, noPeriodicSyncs)
 }
 
 func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {
@@ -237,7 +210,7 @@ func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {
 			return nil, err
 		}
 		err := cleanable{l}.Replace(d.ctx, []compact.Segment{{Base: 0, Next: 1}}, nil, content)
-		if !errors.Is(err, errInjected) {
+		if !errors.Is(err, errFlushFailed) {
 			d.t.Errorf("got %v, want the error of the flush", err)
 		}
 	}, noPeriodicSyncs)
@@ -249,10 +222,7 @@ func TestCacheIsStillFlushedAfterTheDiskHasSlowedDown(t *testing.T) {
 		flushesIn10s := func(mibPerSecond time.Duration) (flushes int) {
 			for range 10 * mibPerSecond {
 				time.Sleep(time.Second / mibPerSecond)
-				_ = c.flushIfFull(1<<20, func() error {
-					flushes++
-					return nil
-				})
+				c.flushIfFull(1<<20, func() { flushes++ })
 			}
 			return flushes
 		}

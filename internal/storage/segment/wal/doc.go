@@ -33,10 +33,11 @@
 //     last released group, so the released ones do not count as damage.
 //  7. A file with the only durable copy of an offline log is never released. It stays for the next
 //     start, and counts against the WAL's size.
-//  8. A file's first block and its name are durable before it gets a group. So a longer file with an
-//     invalid first block is damaged.
+//  8. A file's first block and its name are durable before it gets a group. If that block is invalid
+//     later, the first group stands in for it. A longer file that lacks both is damaged.
 //  9. The caller records durably which runs it has replayed, before it removes their files. A crash
 //     could otherwise leave some of them, which would look like damage.
+//  10. Before a group is written, the caller holds the disk space that a replay of it needs.
 //
 // # Speed
 //

@@ -76,6 +76,7 @@ type Entry struct {
 type Group struct {
 	buf   []byte
 	needs []need
+	rolls int // entries that start a segment
 }
 
 // need is the offset up to which a log must sync its own files before a group is obsolete.
@@ -87,10 +88,14 @@ type need struct {
 // Len returns the size of the group in bytes.
 func (g *Group) Len() int { return len(g.buf) }
 
+// replayBytes returns the space that a replay of the group needs, apart from that for each of its logs.
+func (g *Group) replayBytes() int64 { return int64(g.Len() + g.rolls*smallFilesBytes) }
+
 // Reset empties the group, and keeps its memory.
 func (g *Group) Reset() {
 	clear(g.needs)
 	g.buf, g.needs = g.buf[:0], g.needs[:0]
+	g.rolls = 0
 }
 
 // Add adds an entry of log, whose batches read supplies. After an error, the group is unchanged.
@@ -117,6 +122,7 @@ func (g *Group) Add(log Log, e Entry, read func(batches []byte) error) error {
 	}
 	g.buf = buf[:start+size]
 	g.needs = append(g.needs, need{log, e.Next})
+	g.rolls += int(startsSegment)
 	return nil
 }
 
@@ -169,4 +175,14 @@ func decodeGroup(data []byte, salt uint64) (h groupHeader, length int, ok bool) 
 		return h, 0, false
 	}
 	return groupHeader{salt, binary.BigEndian.Uint64(data[16:]), binary.BigEndian.Uint64(data[24:])}, int(n), true
+}
+
+// headerOfFirstGroup stands in for a file's first block, which is invalid. data is the rest of the file. Its first
+// group is the only one whose place is certain, so no record can supply the salt.
+func headerOfFirstGroup(data []byte) (fileHeader, bool) {
+	if len(data) < groupHeaderSize {
+		return fileHeader{}, false
+	}
+	h, _, ok := decodeGroup(data, binary.BigEndian.Uint64(data[8:]))
+	return fileHeader{salt: h.salt, released: h.previous}, ok
 }

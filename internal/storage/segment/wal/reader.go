@@ -23,6 +23,8 @@ type Contents struct {
 	Damage string
 	// Bytes is the size of the files.
 	Bytes int64
+	// BadBlocks counts the unreadable blocks. They are treated like those with a wrong checksum.
+	BadBlocks int64
 
 	files []vfs.File
 }
@@ -40,7 +42,7 @@ type Copy struct {
 	Epoch         int32 // of the run that has committed it
 
 	size, pos int32
-	file      *vfs.File // a pointer is half the size, and a WAL can have a million copies
+	file      *vfs.Salvaged
 }
 
 // Size returns the length of the batches.
@@ -48,7 +50,7 @@ func (c Copy) Size() int { return int(c.size) }
 
 // Read fills batches, which has the length Size.
 func (c Copy) Read(batches []byte) error {
-	if n, err := (*c.file).ReadAt(batches, int64(c.pos)); n < len(batches) {
+	if n, err := c.file.ReadAt(batches, int64(c.pos)); n < len(batches) {
 		return fmt.Errorf("read the write-ahead log: %w", err)
 	}
 	return nil
@@ -58,7 +60,7 @@ func (c Copy) Read(batches []byte) error {
 type foundGroup struct {
 	groupHeader
 	epoch       int32
-	file        *vfs.File
+	file        *vfs.Salvaged
 	name        string
 	pos, length int
 }
@@ -103,28 +105,32 @@ func Read(fsys vfs.FS, dir string, first int32) (_ *Contents, err error) {
 
 // scanFile returns the valid groups of a file. It looks at every block, because some may follow damage.
 func (c *Contents) scanFile(fsys vfs.FS, name string, epoch int32) (fileHeader, []foundGroup, error) {
-	data, err := vfs.ReadFile(fsys, name, maxFileBytes)
+	opened, err := fsys.Open(name)
+	if err != nil {
+		return fileHeader{}, nil, err
+	}
+	file := &vfs.Salvaged{File: opened}
+	c.files = append(c.files, file)
+	data, err := vfs.ReadAll(file, name, maxFileBytes)
 	if err != nil {
 		return fileHeader{}, nil, err
 	}
 	c.Bytes += int64(len(data))
+	c.BadBlocks += file.BadBlocks()
 	header, ok := decodeFileHeader(data)
-	if !ok {
-		if len(data) > blockSize {
-			c.Damage = "the first block of " + name + " is invalid"
+	if !ok && len(data) > blockSize {
+		if header, ok = headerOfFirstGroup(data[blockSize:]); !ok {
+			c.Damage = "the first blocks of " + name + " are invalid"
 		}
+	}
+	if !ok {
 		return header, nil, nil
 	}
-	file, err := fsys.Open(name)
-	if err != nil {
-		return header, nil, err
-	}
-	c.files = append(c.files, file)
 	var groups []foundGroup
 	for pos := blockSize; pos < len(data); {
 		h, length, ok := decodeGroup(data[pos:], header.salt)
 		if ok {
-			groups = append(groups, foundGroup{h, epoch, &file, name, pos, length})
+			groups = append(groups, foundGroup{h, epoch, file, name, pos, length})
 		}
 		pos += max(wholeBlocks(length), blockSize)
 	}
@@ -140,7 +146,9 @@ func (c *Contents) findGap(groups []foundGroup, released map[int32]uint64) {
 	found := map[key]bool{}
 	for _, g := range groups {
 		found[key{g.epoch, g.sequence}] = true
-		if g.previous > released[g.epoch] && !found[key{g.epoch, g.previous}] {
+		// A file that an offline log keeps is older than those that were released after it.
+		needed := g.previous > released[g.epoch] || g.pos > blockSize
+		if needed && !found[key{g.epoch, g.previous}] {
 			c.Damage = fmt.Sprintf("the group before byte %d of %s is missing or corrupt", g.pos, g.name)
 		}
 	}
@@ -151,7 +159,7 @@ func (c *Contents) index(groups []foundGroup) error {
 	var data []byte
 	for _, g := range groups {
 		data = slices.Grow(data[:0], g.length)[:g.length]
-		if n, err := (*g.file).ReadAt(data, int64(g.pos)); n < len(data) {
+		if n, err := g.file.ReadAt(data, int64(g.pos)); n < len(data) {
 			return fmt.Errorf("read %s: %w", g.name, err)
 		}
 		for pos := groupHeaderSize; pos < len(data); {
@@ -180,6 +188,17 @@ func (c *Contents) Close() {
 	for _, f := range c.files {
 		f.Close()
 	}
+}
+
+// AnyFile returns the path of a file of the WAL, if it has one.
+func AnyFile(fsys vfs.FS, dir string) (string, bool) {
+	names, _ := fsys.ReadDir(dir)
+	for _, name := range names {
+		if _, ok := parseFileName(name); ok {
+			return path.Join(dir, name), true
+		}
+	}
+	return "", false
 }
 
 // Remove removes the files of the runs before the leader epoch first. Other files stay.

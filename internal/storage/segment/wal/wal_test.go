@@ -30,7 +30,8 @@ func must(t testing.TB, err error) {
 
 // newWriter returns a Writer with two files of three blocks and a header.
 func newWriter(fsys vfs.FS) *Writer {
-	return NewWriter(Options{FS: fsys, Dir: "/wal", Epoch: 7, MaxBytes: 128 << 10, Allocate: func(int64) error { return nil }})
+	allow := func(int64) error { return nil }
+	return NewWriter(Options{FS: fsys, Dir: "/wal", Epoch: 7, MaxBytes: 128 << 10, Allocate: allow, Hold: allow})
 }
 
 func commit(w *Writer, l *fakeLog, data []byte) error {

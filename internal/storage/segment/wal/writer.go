@@ -25,6 +25,10 @@ const (
 	// zeros would cost the disk more than the metadata does.
 	smallGroupBytes = 128 << 10
 	maxZerosAhead   = 512 << 10
+
+	// smallFilesBytes is what a replay may need beside the batches, for each log and for each new segment: a
+	// directory or two indexes, a snapshot, and the rest of a block.
+	smallFilesBytes = 4 * blockSize
 )
 
 // zeros is written in pieces, because the kernel makes a page as large as the write that fills it. Each
@@ -50,6 +54,9 @@ type Options struct {
 
 	// Allocate is asked before the WAL gets another file, and refuses that with an error.
 	Allocate func(bytes int64) error
+
+	// Hold is told before each group how much disk space a replay would need. An error rejects the group.
+	Hold func(bytes int64) error
 }
 
 // Writer writes the WAL of one run. It is safe for concurrent use, but calls of Commit must not
@@ -66,7 +73,9 @@ type Writer struct {
 	all     []*file
 	used    []*file // those with groups that are not released, the oldest first
 	free    []*file
-	starved bool // the last commit has found no file
+	starved bool        // the last commit has found no file
+	copied  int64       // what a replay of the groups in used needs
+	logs    map[Log]int // the number of files in used that need each log
 }
 
 // file belongs to Commit while writing is set, and to Release once it is closed and not written.
@@ -79,6 +88,7 @@ type file struct {
 
 	// Guarded by Writer.mu.
 	needs   map[Log]int64
+	copied  int64  // its part of Writer.copied
 	last    uint64 // the sequence number of its last group
 	writing bool
 	closed  bool // it takes no more groups
@@ -89,11 +99,16 @@ type file struct {
 func NewWriter(o Options) *Writer {
 	files := min(max(o.MaxBytes/minFileBytes, 2), maxFiles)
 	each := o.MaxBytes / files
-	return &Writer{o: o, maxFiles: int(files), fileBytes: max(each-MaxGroupBytes, each/4)}
+	return &Writer{o: o, maxFiles: int(files), fileBytes: max(each-MaxGroupBytes, each/4), logs: map[Log]int{}}
 }
 
 // Commit makes a group durable. After an error, its logs must sync their own files.
 func (w *Writer) Commit(g *Group) error {
+	if err := w.o.Hold(w.replayBytes(g)); errors.Is(err, vfs.ErrFull) {
+		return ErrFull
+	} else if err != nil {
+		return err
+	}
 	w.sequence++
 	f := w.begin(g)
 	if f == nil {
@@ -114,6 +129,13 @@ func (w *Writer) Commit(g *Group) error {
 	return err
 }
 
+// replayBytes estimates the space that a replay would need with a further group.
+func (w *Writer) replayBytes(g *Group) int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.copied + g.replayBytes() + int64(len(w.logs)+len(g.needs))*smallFilesBytes
+}
+
 // begin returns the file for a group, or nil if there is none.
 func (w *Writer) begin(g *Group) *file {
 	w.mu.Lock()
@@ -130,7 +152,12 @@ func (w *Writer) begin(g *Group) *file {
 	f := w.used[len(w.used)-1]
 	f.writing = true
 	f.last = w.sequence
+	f.copied += g.replayBytes()
+	w.copied += g.replayBytes()
 	for _, n := range g.needs {
+		if _, known := f.needs[n.log]; !known {
+			w.logs[n.log]++
+		}
 		f.needs[n.log] = n.next
 	}
 	return f
@@ -247,7 +274,9 @@ func (w *Writer) Release(prepare func() error) error {
 		}
 		w.mu.Lock()
 		w.used = slices.Delete(w.used, 0, 1)
-		f.needs = map[Log]int64{}
+		if !keep {
+			w.forget(f)
+		}
 		if !keep && err == nil {
 			f.closed = false
 			w.free = append(w.free, f)
@@ -258,6 +287,18 @@ func (w *Writer) Release(prepare func() error) error {
 			return fmt.Errorf("release a file of the write-ahead log: %w", err)
 		}
 	}
+}
+
+// forget empties a file whose groups are obsolete. The caller holds mu.
+func (w *Writer) forget(f *file) {
+	for log := range f.needs {
+		w.logs[log]--
+		if w.logs[log] == 0 {
+			delete(w.logs, log)
+		}
+	}
+	w.copied -= f.copied
+	f.needs, f.copied = map[Log]int64{}, 0
 }
 
 // recycle invalidates a file's groups, or replaces a file that is gone.

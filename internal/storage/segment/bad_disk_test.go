@@ -1,0 +1,393 @@
+package segment
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
+)
+
+// diskFaults is a set of the ways in which a disk fails, besides kills and power cuts.
+type diskFaults uint8
+
+const (
+	failedFlush diskFaults = 1 << iota
+	badBlocksAtCut
+	vanishingSpace
+	interruptedRecovery
+	reorderedRemovals
+	hangs
+
+	allFaults = 1<<iota - 1
+)
+
+// waitLimit is the deadline of each wait for an acknowledgement.
+const waitLimit = 25 * time.Second
+
+// modelLog is what clients know of a log.
+type modelLog struct {
+	tp      kafka.TopicPartition
+	id      kafka.TopicID
+	acked   map[int64]string
+	expired int64 // retention may have deleted the offsets below it
+}
+
+// badDisk runs a store on a disk that fails, several times, and checks each start:
+//
+//   - The store opens, and so do its internal logs.
+//   - Every acknowledged record is readable, unless its log counts as offline or the store reports a loss.
+//   - No log is offline and no loss is reported, unless a fault of that run explains it.
+type badDisk struct {
+	t      *testing.T
+	rng    *rand.Rand
+	faults diskFaults
+	fs     *vfs.Crash
+	logs   []*modelLog
+	serial int
+	full   bool // another program has filled the disk before the last start
+
+	// These say what the faults since the last check may have caused.
+	destroyed bool // a bad block has had durable bytes, or the store cannot know that it has not
+	lastGroup bool // it has had the last group of a run, which looks like one that was never acknowledged
+	unnoted   bool // the process has died before it could note a failed flush, so a torn tail looks like damage
+	noSpare   bool // the space has vanished after a recovery had freed the spare file
+}
+
+func newBadDisk(t *testing.T, seed uint64, faults diskFaults) *badDisk {
+	d := &badDisk{t: t, rng: rand.New(rand.NewPCG(seed, 7)), faults: faults, fs: vfs.NewCrash("/data")}
+	for i, tp := range []kafka.TopicPartition{orders, other, {Topic: "expiring"}, groupLog, metadataLog} {
+		d.logs = append(d.logs, &modelLog{tp: tp, id: kafka.TopicID{byte(i + 1)}, acked: map[int64]string{}})
+	}
+	return d
+}
+
+func (d *badDisk) happens(fault diskFaults) bool { return d.faults&fault != 0 && d.rng.IntN(3) > 0 }
+
+func (d *badDisk) options() Options {
+	o := alwaysOptions(d.fs)
+	o.WALBytes = 640 << 10
+	o.DiskReserve = 0
+	return o
+}
+
+func (d *badDisk) open(s *Store, m *modelLog) storage.Log {
+	c := alwaysConfig()
+	c.Strict = m.tp == metadataLog
+	if m.tp.Topic == "expiring" {
+		c.SegmentBytes = 12 << 10
+	}
+	l, err := s.Open(m.tp, m.id, c)
+	must(d.t, err)
+	return l
+}
+
+// produce sends one request, and notes what is acknowledged.
+func (d *badDisk) produce(s *Store) {
+	type sent struct {
+		m      *modelLog
+		l      storage.Log
+		offset int64
+		value  string
+	}
+	var batches []sent
+	for _, m := range d.logs {
+		if d.rng.IntN(3) == 0 {
+			continue
+		}
+		size := d.rng.IntN(10_000)
+		if m.tp == other && d.rng.IntN(4) == 0 {
+			size += maxCopyBytes
+		}
+		d.serial++
+		value := strconv.Itoa(d.serial) + strings.Repeat("x", size)
+		l := d.open(s, m)
+		if a, err := l.Append(record.NewBuilder(record.None).Add(noon.UnixMilli(), nil, []byte(value)).Batch(), noon); err == nil {
+			batches = append(batches, sent{m, l, a.BaseOffset, value})
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
+	defer cancel()
+	if d.happens(hangs) && d.rng.IntN(8) == 0 {
+		time.AfterFunc(2*waitLimit, d.fs.Hang())
+		defer time.Sleep(2*waitLimit + time.Second)
+	}
+	start := time.Now()
+	for _, b := range batches {
+		if b.l.Wait(ctx, b.offset+1) == nil {
+			b.m.acked[b.offset] = b.value
+		}
+	}
+	if took := time.Since(start); took > waitLimit {
+		d.t.Errorf("a wait has taken %v, beyond its deadline", took)
+	}
+}
+
+// work runs a store until it stops or the disk's crash point comes.
+func (d *badDisk) work(s *Store) {
+	ctx, cancel := context.WithCancel(context.Background())
+	stopped := make(chan error)
+	go func() { stopped <- s.Run(ctx) }()
+	flushFailed := false
+	if d.happens(failedFlush) {
+		rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
+		d.fs.FailFlush(vfs.FailedFlush{
+			Skip: rng.IntN(20), Evicts: rng.IntN(2) == 0,
+			Loses: func(vfs.Block) bool { flushFailed = true; return rng.IntN(4) == 0 },
+		})
+	}
+	ending := d.rng.IntN(4)
+	if ending > 0 {
+		d.fs.CutAt(len(d.fs.Calls())+1+d.rng.IntN(250), d.rng.IntN(6000))
+	}
+	for range 16 {
+		d.produce(s)
+		synctest.Wait()
+		switch d.rng.IntN(10) {
+		case 0:
+			s.tryCheckpoint()
+		case 1:
+			s.releaseWAL()
+		case 2, 3:
+			if d.happens(reorderedRemovals) {
+				d.expire(s)
+			}
+		}
+	}
+	if ending > 0 {
+		d.fs.Cut()
+	}
+	cancel()
+	<-stopped
+	d.fs.Cut()
+	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
+	d.unnoted = flushFailed && p.bootID != ""
+}
+
+func (d *badDisk) readFile(name string) []byte {
+	data, _ := vfs.SalvageFile(d.fs.AfterQuickRestart(), name, 1<<30)
+	return data
+}
+
+// expire lets retention delete all but the newest segment of a topic.
+func (d *badDisk) expire(s *Store) {
+	m := d.logs[2]
+	l := d.open(s, m).(*Log)
+	c := *l.cfg.Load()
+	c.RetentionBytes = 1
+	l.Configure(c)
+	m.expired = max(m.expired, l.Offsets().End)
+	s.retain(d.t.Context(), noon)
+}
+
+// crash replaces the file system with what the next start finds.
+func (d *badDisk) crash() {
+	if d.rng.IntN(3) == 0 {
+		d.fs = d.fs.AfterQuickRestart()
+		return
+	}
+	before := d.fs
+	d.fs = before.AfterPowerCut(d.rng.Uint64())
+	if d.happens(badBlocksAtCut) {
+		d.breakBlock(before)
+	}
+}
+
+// breakBlock makes a block unreadable that the disk was writing at the cut, or any block of the WAL.
+func (d *badDisk) breakBlock(before *vfs.Crash) {
+	blocks := before.Unsynced()
+	names, _ := d.fs.ReadDir(walDir("/data"))
+	if len(names) > 0 && (len(blocks) == 0 || d.rng.IntN(2) == 0) {
+		name := path.Join(walDir("/data"), names[d.rng.IntN(len(names))])
+		size, _ := d.fs.Stat(name)
+		blocks = []vfs.Block{{Name: name, Pos: d.rng.Int64N(size/vfs.BlockSize+1) * vfs.BlockSize}}
+	}
+	if len(blocks) == 0 {
+		return
+	}
+	b := blocks[d.rng.IntN(len(blocks))]
+	durable, _ := vfs.SalvageFile(before.AfterPowerCut(0), b.Name, 1<<30)
+	durable = durable[min(b.Pos, int64(len(durable))):min(b.Pos+vfs.BlockSize, int64(len(durable)))]
+	if !d.fs.MakeUnreadable(b) {
+		return
+	}
+	d.t.Logf("unreadable: %+v", b)
+	if path.Base(b.Name) == propertiesFile { // only a full disk has it written in place
+		d.wantMarkRestored()
+	} else if strings.HasSuffix(b.Name, ".wal") {
+		isCopy := b.Pos > 0 && !isZeros(durable)
+		d.destroyed = d.destroyed || isCopy
+		d.lastGroup = d.lastGroup || isCopy && isInLastGroup(before.AfterPowerCut(0), b)
+	} else if strings.HasSuffix(b.Name, logSuffix) {
+		d.destroyed = true
+	}
+}
+
+// wantMarkRestored follows the advice of a start that cannot read meta.properties.
+func (d *badDisk) wantMarkRestored() {
+	if !slices.ContainsFunc(d.logs, func(m *modelLog) bool { return len(m.acked) > 0 }) {
+		must(d.t, d.fs.Remove("/data/"+propertiesFile))
+	}
+	if err := CheckProperties(d.options()); err == nil && !vfs.Exists(d.fs, "/data/"+propertiesFile) {
+		return // the directory is as good as new
+	}
+	if _, err := Open(d.options(), nop, nil); !strings.Contains(fmt.Sprint(err), "mark-restored") {
+		d.t.Fatalf("got %v, want the advice to run mark-restored", err)
+	}
+	must(d.t, MarkRestored(d.fs, "/data", func(string) error { return nil }))
+	d.destroyed = true
+}
+
+// isInLastGroup reports whether a block belongs to the newest group that the WAL has of its run.
+func isInLastGroup(c *vfs.Crash, b vfs.Block) (inLast bool) {
+	var newest uint64
+	names, _ := c.ReadDir(walDir("/data"))
+	for _, name := range names {
+		epoch, _, _ := strings.Cut(name, "-")
+		if !strings.HasPrefix(path.Base(b.Name), epoch+"-") {
+			continue
+		}
+		name = path.Join(walDir("/data"), name)
+		data, _ := vfs.SalvageFile(c, name, 1<<30)
+		for pos := int64(vfs.BlockSize); pos < int64(len(data)); pos += vfs.BlockSize {
+			group := data[pos:]
+			sequence := binary.BigEndian.Uint64(group[16:])
+			length := min(max(int(binary.BigEndian.Uint32(group[4:])), 4), len(group))
+			valid := bytes.Equal(group[8:16], data[4:12]) && crc(group[4:length]) == binary.BigEndian.Uint32(group)
+			if valid && sequence > newest {
+				newest = sequence
+				inLast = name == b.Name && pos <= b.Pos && b.Pos < pos+int64(length)
+			}
+		}
+	}
+	return inLast
+}
+
+// start opens the store, perhaps after recoveries that a further crash interrupts. It may return nil; see asksForRestore.
+func (d *badDisk) start() *Store {
+	spent := d.full // a store on a full disk cannot make a new spare file
+	for ; ; spent = true {
+		d.full = d.happens(vanishingSpace) && vfs.Exists(d.fs, "/data/"+propertiesFile)
+		d.noSpare = d.full && spent
+		if d.full {
+			d.fs.Fill()
+		}
+		if !d.happens(interruptedRecovery) {
+			s, err := Open(d.options(), nop, nil)
+			if err != nil && !d.asksForRestore(err) {
+				d.t.Fatal(err)
+			}
+			return s
+		}
+		d.fs.CutAt(1+d.rng.IntN(60), d.rng.IntN(6000))
+		if s, err := Open(d.options(), nop, nil); err == nil {
+			_ = d.open(s, d.logs[4]).(*Log).ready()
+			d.fs.Cut()
+			terminate(s)
+		}
+		d.crash()
+	}
+}
+
+// asksForRestore reports whether an internal log rejects a bad block in its synced batches, as it does a wrong
+// checksum. Only the operator can choose between a backup and the loss of that state.
+func (d *badDisk) asksForRestore(err error) bool {
+	return d.destroyed && strings.Contains(err.Error(), "from a backup")
+}
+
+// check reports whether the history can go on.
+func (d *badDisk) check(s *Store) bool {
+	t := d.t
+	offline, missing := 0, 0
+	for _, m := range d.logs {
+		l := d.open(s, m)
+		if _, err := l.Epochs(); err != nil {
+			offline++
+			if !d.asksForRestore(err) && (!d.noSpare || !errors.Is(err, vfs.ErrFull)) {
+				t.Fatalf("%v is offline: %v", m.tp, err)
+			}
+			continue
+		}
+		start := l.Offsets().Start
+		stored := maps.Collect(valuesAt(t, l, start))
+		for _, offset := range slices.Sorted(maps.Keys(m.acked)) {
+			if stored[offset] == m.acked[offset] {
+				continue
+			}
+			if offset >= min(start, m.expired) {
+				missing++
+				t.Logf("%v lacks offset %d", m.tp, offset)
+			}
+			delete(m.acked, offset)
+		}
+	}
+	if got := s.OfflineLogs(); got != offline {
+		t.Fatalf("%d logs cannot be served, but %d count as offline", offline, got)
+	}
+	reported := s.MayHaveLostWrites() || lossesOf(s) != losses{}
+	switch {
+	case missing > 0 && !d.destroyed:
+		t.Fatalf("%d acknowledged records are lost, although the disk has kept them", missing)
+	case missing > 0 && !reported && !d.lastGroup:
+		t.Fatalf("%d acknowledged records are lost without a report", missing)
+	case reported && !d.destroyed && !d.unnoted:
+		t.Fatalf("got the losses %+v, although nothing is lost", lossesOf(s))
+	}
+	if offline == 0 && !d.destroyed {
+		must(t, s.AcknowledgeLostWrites())
+		d.unnoted = false
+	}
+	return !d.destroyed
+}
+
+func (d *badDisk) run() {
+	for run := range 4 {
+		d.t.Logf("run %d", run)
+		s := d.start()
+		if s == nil {
+			return
+		}
+		if !d.check(s) || run == 3 {
+			terminate(s)
+			return
+		}
+		d.work(s)
+		boot := d.fs.BootID()
+		d.crash()
+		d.unnoted = d.unnoted && d.fs.BootID() == boot
+	}
+}
+
+func TestBadDiskCostsNoRecord(t *testing.T) {
+	soak.NeverRaced(t)
+	t.Parallel()
+	for name, faults := range map[string]diskFaults{
+		"failed flush": failedFlush, "bad blocks": badBlocksAtCut, "vanishing space": vanishingSpace,
+		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs, "all": allFaults,
+	} {
+		runs := soak.Runs(uint64(20), 1000)
+		if faults == allFaults {
+			runs *= 4
+		}
+		for seed := range runs {
+			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { newBadDisk(t, seed, faults).run() })
+			})
+		}
+	}
+}

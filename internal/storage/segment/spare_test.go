@@ -1,0 +1,111 @@
+package segment
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/storage/vfs"
+)
+
+const spareName = "/data/wal/" + spareFile
+
+func TestReplayFitsAFullDisk(t *testing.T) {
+	const partitions = 700 // they need more than the first step
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, openTopicOf(t, s, limitedLedger(), "orders", partitions, alwaysConfig()), strings.Repeat("x", vfs.BlockSize))
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	c.Fill()
+	s = openStore(t, alwaysOptions(c))
+	for _, l := range openTopicOf(t, s, limitedLedger(), "orders", partitions, alwaysConfig()) {
+		if got := values(t, l, 0); len(got) != 1 {
+			t.Fatalf("%v: got %d records, want 1", l.tp, len(got))
+		}
+	}
+}
+
+func TestWALTakesNothingWithoutSpaceForItsReplay(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	failCalls(c, "allocate", vfs.ErrFull)
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "first")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	c.Fill()
+	if got := values(t, openLog(t, openStore(t, alwaysOptions(c)), alwaysConfig()), 0); len(got) != 1 {
+		t.Errorf("got %q, want one record", got)
+	}
+}
+
+func TestWALWorksWithoutFallocate(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	failCalls(c, "allocate", errors.ErrUnsupported)
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "first")
+	if walBytes(t, c) == 0 {
+		t.Error("the commit has not used the WAL")
+	}
+}
+
+func TestOnlyTheMetadataGetsTheSpareSpace(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	o := alwaysOptions(c)
+	o.DiskReserve = 0
+	s := openStore(t, o)
+	config := alwaysConfig()
+	config.Strict = true
+	metadata, err := s.Open(metadataLog, otherID, config)
+	must(t, err)
+	c.Fill()
+	if _, err := openLog(t, s, alwaysConfig()).Append(batch(1, 0, "x"), noon); !errors.Is(err, vfs.ErrFull) {
+		t.Errorf("got %v for a topic, want %v", err, vfs.ErrFull)
+	}
+	commitAll(t, []*Log{metadata.(*Log)}, "deletes a topic")
+}
+
+func TestVanishedSpareFileIsCreatedAgain(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	must(t, c.Remove(spareName))
+	s.checkFiles()
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "first")
+	if !vfs.Exists(c.AfterPowerCut(0), spareName) {
+		t.Error("the file is still missing")
+	}
+}
+
+func TestUnusedLogComesBackOnceTheDiskHasSpace(t *testing.T) {
+	c := killedWithCopies(t).AfterPowerCut(0)
+	synctest.Test(t, func(t *testing.T) {
+		failCalls(c, "write orders-0/", vfs.ErrFull)
+		s := openStore(t, alwaysOptions(c))
+		go s.runCheckpoints(t.Context())
+		wantOfflineLogs(t, s, "without space", 1)
+		c.Fail(nil)
+		time.Sleep(s.o.CheckpointInterval + time.Second)
+		wantOfflineLogs(t, s, "with space", 0)
+	})
+}
+
+func TestRecordsAreServedWithoutSpaceForTheirIndexes(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	config := alwaysConfig()
+	config.SegmentBytes = 100
+	s := openStore(t, alwaysOptions(c))
+	for _, value := range allFour {
+		commitAll(t, []*Log{openLog(t, s, config)}, value)
+	}
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	failCalls(c, "write orders-0/"+baseName(0)+indexSuffix, vfs.ErrFull)
+	s = openStore(t, alwaysOptions(c))
+	if got := values(t, openLog(t, s, config), 0); !slices.Equal(got, allFour) {
+		t.Errorf("got %q, want %q", got, allFour)
+	}
+	wantIntact(t, c, allFour...)
+}
