@@ -1,32 +1,14 @@
 package broker
 
 import (
-	"context"
 	"time"
 
 	"kaasd/internal/group"
-	"kaasd/internal/group/deadletter"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
 )
-
-// openGroups opens the group coordinator of a single node.
-func (b *Broker) openGroups() error {
-	log, err := b.store.Open(group.LogPartition, group.LogID, group.LogConfig(b.cfg.Storage.Flush))
-	if err != nil {
-		return &BadSetting{"data.dir", err}
-	}
-	b.deadLetters = deadletter.NewWriter(b.deadLetterOptions())
-	o := b.groupOptions()
-	o.LogOffsets = b.partitions.Offsets
-	b.createGroups(1, o)
-	if err := b.groups.Load(context.Background(), 0, log); err != nil {
-		return &BadFile{err}
-	}
-	return nil
-}
 
 // createGroups creates the group shards and subscribes them to topic deletions.
 func (b *Broker) createGroups(shards int, o group.Options) {

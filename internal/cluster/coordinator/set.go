@@ -44,6 +44,8 @@ type Set[C Coordinator] struct {
 	mu               sync.RWMutex
 	shards           []*shard[C] // nil if not owned
 	running, stopped bool
+	held             error // see Hold
+	unavailable      C     // rejects with held
 }
 
 // shard is the result of one Load.
@@ -53,8 +55,8 @@ type shard[C Coordinator] struct {
 	busy   sync.WaitGroup // Load and Coordinator.Run
 
 	// Set once, under Set.mu.
-	loaded      bool
-	coordinator C
+	loaded, started bool
+	coordinator     C
 }
 
 // NewSet returns a set without any loaded shard.
@@ -81,6 +83,8 @@ func (s *Set[C]) At(index int32) (C, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	switch sh := s.shards[index]; {
+	case s.held != nil:
+		return s.unavailable, false
 	case sh == nil || !serving:
 		return s.elsewhere, false
 	case !sh.loaded:
@@ -99,7 +103,12 @@ func (s *Set[C]) Loaded() []C {
 // Complete is Loaded for a client's listing. It fails instead of omitting a shard
 // that is loading, or including one that may have moved.
 func (s *Set[C]) Complete() ([]C, error) {
+	s.mu.RLock()
+	held := s.held
+	s.mu.RUnlock()
 	switch loaded, loading := s.list(); {
+	case held != nil:
+		return nil, held
 	case !s.opts.Lease.Serving():
 		return nil, errNoLease
 	case loading > 0:
@@ -153,9 +162,7 @@ func (s *Set[C]) activate(index int32, sh *shard[C], c C) bool {
 		return false
 	}
 	sh.coordinator, sh.loaded = c, true
-	if s.running {
-		sh.start()
-	}
+	s.startLoaded()
 	return true
 }
 
@@ -190,11 +197,7 @@ func (s *Set[C]) replace(index int32, next *shard[C]) {
 func (s *Set[C]) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.running = true
-	for _, sh := range s.shards {
-		if sh != nil && sh.loaded {
-			sh.start()
-		}
-	}
+	s.startLoaded()
 	s.mu.Unlock()
 
 	<-ctx.Done()
@@ -207,6 +210,31 @@ func (s *Set[C]) Run(ctx context.Context) error {
 	return nil
 }
 
-func (sh *shard[C]) start() {
-	sh.busy.Go(func() { _ = sh.coordinator.Run(sh.ctx) }) // coordinators recover from their failures
+// Hold makes all requests fail with err, and starts no coordinator, until Resume. Load and Loaded still work, so the
+// caller can repair the state before anything else sees it.
+func (s *Set[C]) Hold(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held, s.unavailable = err, s.opts.Rejecting(err)
+}
+
+// Resume ends a Hold.
+func (s *Set[C]) Resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = nil
+	s.startLoaded()
+}
+
+// startLoaded starts the coordinators that may run. The caller holds mu.
+func (s *Set[C]) startLoaded() {
+	if !s.running || s.stopped || s.held != nil {
+		return
+	}
+	for _, sh := range s.shards {
+		if sh != nil && sh.loaded && !sh.started {
+			sh.started = true
+			sh.busy.Go(func() { _ = sh.coordinator.Run(sh.ctx) }) // coordinators recover from their failures
+		}
+	}
 }

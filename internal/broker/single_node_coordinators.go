@@ -1,0 +1,85 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/ctxtime"
+	"kaasd/internal/group"
+	"kaasd/internal/group/deadletter"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/txn"
+	"kaasd/internal/txn/local"
+)
+
+var errNoSpaceToLoad = kafka.Errorf(kafka.CoordinatorNotAvailable, "the broker needs free disk space to recover its groups and transactions")
+
+// openCoordinators creates and loads the group and transaction coordinators. If the disk has no space for their
+// recovery, they wait for runPostponed. The broker must start, or no topic could be deleted.
+func (n singleNode) openCoordinators(store *segment.Store) error {
+	b := n.b
+	b.deadLetters = deadletter.NewWriter(b.deadLetterOptions())
+	o := b.groupOptions()
+	o.LogOffsets = b.partitions.Offsets
+	b.createGroups(1, o)
+	b.producerIDs = txn.NewProducerIDs(b.metadata)
+	b.transactions = txn.NewShards(1, b.transactionOptions(b.localParticipants()), b.log)
+	b.groups.Hold(errNoSpaceToLoad)
+	b.transactions.Hold(errNoSpaceToLoad)
+	err := n.loadCoordinators(store)
+	if !errors.Is(err, vfs.ErrFull) {
+		return err
+	}
+	b.log.Error("groups and transactions are unavailable until the disk has space for their recovery (free some, or delete a topic)",
+		zap.Error(err))
+	return nil
+}
+
+// loadCoordinators replays and repairs both logs, and only then lets clients use them.
+func (n singleNode) loadCoordinators(store *segment.Store) error {
+	b, ctx := n.b, context.Background()
+	groupLog, err := store.Open(group.LogPartition, group.LogID, group.LogConfig(b.cfg.Storage.Flush))
+	if err != nil {
+		return &BadSetting{"data.dir", err}
+	}
+	txnLog, err := store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(b.cfg.Storage.Flush))
+	if err != nil {
+		return &BadSetting{"data.dir", err}
+	}
+	if err := b.groups.Load(ctx, 0, groupLog); err != nil {
+		return &BadFile{err}
+	}
+	if err := b.transactions.Load(ctx, 0, txnLog); err != nil {
+		return &BadFile{err}
+	}
+	groups := b.groups.Loaded()[0]
+	participants := local.Participants{Partitions: b.partitions, Groups: func(string) local.Groups { return groups }}
+	if err := participants.Repair(ctx, store, b.transactions.Loaded()[0], b.log); err != nil {
+		return err
+	}
+	b.groups.Resume()
+	b.transactions.Resume()
+	return nil
+}
+
+// runPostponed loads the coordinators once the disk has space, if the startup could not.
+func (n singleNode) runPostponed(ctx context.Context) error {
+	b := n.b
+	_, loaded := b.groups.At(0)
+	for !loaded && ctxtime.Sleep(ctx, time.Second) {
+		err := n.loadCoordinators(b.store.(*segment.Store))
+		if err != nil && !errors.Is(err, vfs.ErrFull) {
+			return err
+		}
+		if loaded = err == nil; loaded {
+			b.log.Info("groups and transactions are available again")
+		}
+	}
+	<-ctx.Done()
+	return nil
+}
