@@ -94,9 +94,12 @@ func (n *node) changeBootID() {
 	name := filepath.Join(n.DataDir, "meta.properties")
 	properties, err := os.ReadFile(name)
 	harness.Must(n.t, err)
-	at := regexp.MustCompile(`(?m)^boot\.id=(.)`).FindSubmatchIndex(properties)
+	at := regexp.MustCompile(`(?m)^boot\.id=(.*)`).FindSubmatchIndex(properties)
 	if at == nil {
 		n.t.Fatalf("%s has no boot ID:\n%s", name, properties)
+	}
+	if at[2] == at[3] { // after a failed flush, the broker has blanked it to the same effect
+		return
 	}
 	n.overwrite(name, int64(at[2]), []byte("x")) // no hexadecimal digit
 }
@@ -152,7 +155,8 @@ func (n *node) checkReportsNoLoss(bulk ...string) {
 func (n *node) stopAndVerify() {
 	n.t.Helper()
 	harness.Must(n.t, n.Stop())
-	if left := n.files("wal/*"); len(left) > 0 {
+	isSpare := func(name string) bool { return filepath.Base(name) == "spare" } // it holds space for the next start
+	if left := slices.DeleteFunc(n.files("wal/*"), isSpare); len(left) > 0 {
 		n.t.Errorf("the clean stop has left %q", left)
 	}
 	harness.Run(n.t, harness.Command(n.Binary, "storage", "verify", n.DataDir))
