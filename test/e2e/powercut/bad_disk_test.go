@@ -91,7 +91,7 @@ func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bo
 	other.check()
 	n.checkOffset("readers", tp.name, offset)
 	tp.write(recordBytes)
-	for _, series := range []string{lossSeries[0], offlineLogs} { // a failed sync counts as unsynced writes
+	for _, series := range lossSeries {
 		if got := n.Metrics(t)[series]; got != 0 {
 			t.Errorf("%s: got %v after the reboot, want 0", series, got)
 		}
