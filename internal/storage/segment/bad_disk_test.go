@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +62,8 @@ type badDisk struct {
 	logs   []*modelLog
 	serial int
 	full   bool // another program has filled the disk before the last start
+
+	keptFiles bool // a log has gone offline
 
 	// These say what the faults since the last check may have caused.
 	destroyed bool // a bad block has had durable bytes, or the store cannot know that it has not
@@ -143,12 +146,15 @@ func (d *badDisk) work(s *Store) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
-	flushFailed := false
+	var flushFailed atomic.Bool
 	if d.happens(failedFlush) {
 		rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
 		d.fs.FailFlush(vfs.FailedFlush{
 			Skip: rng.IntN(20), Evicts: rng.IntN(2) == 0,
-			Loses: func(vfs.Block) bool { flushFailed = true; return rng.IntN(4) == 0 },
+			Loses: func(vfs.Block) bool {
+				flushFailed.Store(true)
+				return rng.IntN(4) == 0
+			},
 		})
 	}
 	ending := d.rng.IntN(4)
@@ -169,6 +175,7 @@ func (d *badDisk) work(s *Store) {
 			}
 		}
 	}
+	d.keptFiles = d.keptFiles || flushFailed.Load() && s.OfflineLogs() > 0
 	if ending > 0 {
 		d.fs.Cut()
 	}
@@ -176,7 +183,7 @@ func (d *badDisk) work(s *Store) {
 	<-stopped
 	d.fs.Cut()
 	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
-	d.unnoted = flushFailed && p.bootID != ""
+	d.unnoted = flushFailed.Load() && p.bootID != ""
 }
 
 func (d *badDisk) readFile(name string) []byte {
@@ -232,7 +239,7 @@ func (d *badDisk) breakBlock(before *vfs.Crash) {
 	} else if strings.HasSuffix(b.Name, ".wal") {
 		isCopy := b.Pos > 0 && !isZeros(durable)
 		d.destroyed = d.destroyed || isCopy
-		d.lastGroup = d.lastGroup || isCopy && isInLastGroup(before.AfterPowerCut(0), b)
+		d.lastGroup = d.lastGroup || isCopy && d.isInLastGroup(before.AfterPowerCut(0), b)
 	} else if strings.HasSuffix(b.Name, logSuffix) {
 		d.destroyed = true
 	}
@@ -253,13 +260,14 @@ func (d *badDisk) wantMarkRestored() {
 	d.destroyed = true
 }
 
-// isInLastGroup reports whether a block belongs to the newest group that the WAL has of its run.
-func isInLastGroup(c *vfs.Crash, b vfs.Block) (inLast bool) {
+// isInLastGroup reports whether a block belongs to the newest group that the WAL has of its run. A file that
+// an offline log has kept is a run of its own, because the files after it count it as released.
+func (d *badDisk) isInLastGroup(c *vfs.Crash, b vfs.Block) (inLast bool) {
 	var newest uint64
 	names, _ := c.ReadDir(walDir("/data"))
 	for _, name := range names {
 		epoch, _, _ := strings.Cut(name, "-")
-		if !strings.HasPrefix(path.Base(b.Name), epoch+"-") {
+		if !strings.HasPrefix(path.Base(b.Name), epoch+"-") || d.keptFiles && name != path.Base(b.Name) {
 			continue
 		}
 		name = path.Join(walDir("/data"), name)

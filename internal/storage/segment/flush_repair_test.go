@@ -3,6 +3,7 @@ package segment
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -183,5 +184,98 @@ func TestUnreadableBlockOfAnAcknowledgedBatchIsReported(t *testing.T) {
 		if s := openStore(t, alwaysOptions(after.AfterKill().AfterPowerCut(0))); !s.MayHaveLostWrites() {
 			t.Fatalf("no loss is reported after a recovery that has ended with %q", after.Calls())
 		}
+	}
+}
+
+// The second sync has nothing to do with the failure, but must not confirm the first.
+func TestLaterSyncRepeatsAnOverlappedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		s := openStore(t, withoutWAL(alwaysOptions(c)))
+		config := defaultConfig()
+		config.SegmentBytes = int64(len(severalBlocks)) + 100
+		l := openLog(t, s, config)
+		for range 2 {
+			appendBatch(t, l, batch(1, 0, severalBlocks))
+		}
+		c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Delay: time.Second})
+		go func() { _ = s.o.FS.SyncDir("/data") }()
+		synctest.Wait()
+		must(t, l.syncUnconfirmed(false))
+		time.Sleep(2 * time.Second)
+		must(t, l.sync(true))
+		wantIntact(t, c, severalBlocks, severalBlocks)
+	})
+}
+
+func TestFailureDuringASyncRepeatsItAtOnce(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	hooks := &hookFS{FS: c}
+	s := openStore(t, withoutWAL(alwaysOptions(hooks)))
+	l := openLog(t, s, defaultConfig())
+	appendBatch(t, l, batch(1, 0, severalBlocks))
+	hooks.set(func(op, _ string) {
+		if op == "sync" {
+			hooks.set(func(_, _ string) {})
+			c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize)})
+			_ = s.o.FS.SyncDir("/data")
+		}
+	})
+	must(t, l.syncUnconfirmed(true))
+	wantIntact(t, c, severalBlocks)
+}
+
+// The page cache has lost a batch that was never acknowledged, and the machine has not restarted.
+func TestTailThatAFailedFlushHasTornIsNoLoss(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, withoutWAL(alwaysOptions(c)))
+	l := openSynced(t, s, 1, defaultConfig())[0]
+	appendBatch(t, l, batch(1, 0, severalBlocks))
+	c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Evicts: true})
+	_ = s.o.FS.SyncDir("/data")
+	terminate(s)
+	if s = openStore(t, alwaysOptions(c.AfterKill())); s.MayHaveLostWrites() {
+		t.Error("got lost writes, although every acknowledged batch is there")
+	}
+}
+
+func TestTornTailOfAnUnrecoveredLogIsNoLossLater(t *testing.T) {
+	c := killedWithCopies(t).AfterPowerCut(0)
+	edit(t, c, firstSegment, func(b []byte) []byte { return append(b, strings.Repeat("x", 5000)...) })
+	failCalls(c, "truncate orders-0/0", vfs.ErrDescriptors)
+	killIdle(openStore(t, alwaysOptions(c)))
+	if s := openStore(t, alwaysOptions(c.AfterKill())); s.MayHaveLostWrites() || s.OfflineLogs() > 0 {
+		t.Errorf("got lost writes = %t and %d offline logs, want neither", s.MayHaveLostWrites(), s.OfflineLogs())
+	}
+}
+
+func TestDamageInAKeptFileOfTheWALIsReported(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	logs := openSynced(t, s, 2, alwaysConfig())
+	commitAll(t, logs[:1], "only in the WAL")
+	commitAll(t, logs[1:], "in the next group")
+	logs[0].fail(errStopped)
+	for range 2 { // the second file counts the first as released
+		s.releaseWAL()
+		commitAll(t, logs[1:], "later")
+	}
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	c.MakeUnreadable(vfs.Block{Name: firstWALFile, Pos: vfs.BlockSize})
+	if !openStore(t, alwaysOptions(c)).MayHaveLostWrites() {
+		t.Error("the loss is not reported")
+	}
+}
+
+func TestWALAloneNeedsItsProperties(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "only in the WAL")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	c.MakeUnreadable(vfs.Block{Name: "/data/" + propertiesFile})
+	if _, err := Open(alwaysOptions(c), nop, nil); !strings.Contains(fmt.Sprint(err), "mark-restored") {
+		t.Errorf("got %v, want the advice to run mark-restored", err)
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"math"
 	"path"
-
-	"kaasd/internal/storage/vfs"
 )
 
 const (
@@ -49,6 +47,7 @@ func (s *spare) hold(bytes int64) error {
 	}
 	err := s.allocate(size)
 	if errors.Is(err, errors.ErrUnsupported) {
+		s.store.log.Info("the file system cannot hold space for a recovery, so a start after a power failure needs free space")
 		size, err = math.MaxInt64, nil
 	}
 	if err == nil {
@@ -58,19 +57,15 @@ func (s *spare) hold(bytes int64) error {
 }
 
 func (s *spare) allocate(size int64) error {
-	file, err := s.store.files.fs.OpenWrite(s.name())
+	file, err := s.store.o.FS.OpenWrite(s.name())
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	allocator, ok := file.(vfs.Allocator)
-	if !ok {
-		return errors.ErrUnsupported
-	}
-	if err := allocator.Allocate(size); err != nil {
+	if err := file.Allocate(size); err != nil {
 		return err
 	}
-	if err := s.store.flushes.sync(file.Sync); err != nil || s.size > 0 {
+	if err := file.Sync(); err != nil || s.size > 0 {
 		return err
 	}
 	return s.store.o.FS.SyncDir(walDir(s.store.o.Dir))

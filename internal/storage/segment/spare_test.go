@@ -109,3 +109,21 @@ func TestRecordsAreServedWithoutSpaceForTheirIndexes(t *testing.T) {
 	}
 	wantIntact(t, c, allFour...)
 }
+
+func TestInternalLogsGetScarceSpaceFirst(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, alwaysOptions(c))
+	groups, err := s.Open(groupLog, otherID, alwaysConfig())
+	must(t, err)
+	commitAll(t, append(openTopicOf(t, s, limitedLedger(), "Orders", 50, alwaysConfig()), groups.(*Log)), "x")
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+	must(t, vfs.WriteFile(c, spareName, make([]byte, 10*vfs.BlockSize)))
+	c.Fill()
+	s = openStore(t, alwaysOptions(c))
+	groups, err = s.Open(groupLog, otherID, alwaysConfig())
+	must(t, err)
+	if got := values(t, groups, 0); len(got) != 1 || s.OfflineLogs() == 0 {
+		t.Errorf("got %q and %d offline logs, want the record and some", got, s.OfflineLogs())
+	}
+}

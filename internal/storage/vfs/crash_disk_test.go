@@ -66,12 +66,8 @@ func TestDirectReadOfTheLastBlock(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
 	f := mustWrite(t, OS(), name, append(filled(1), "tail"...))
 	defer f.Close()
-	direct, ok := f.(directReader)
-	if !ok {
-		return
-	}
 	block := make([]byte, BlockSize)
-	if n, _ := direct.ReadDirect(block, BlockSize); string(block[:n]) != "tail" {
+	if n, _ := f.ReadDirect(block, BlockSize); string(block[:n]) != "tail" {
 		t.Errorf("got %q, want the tail", block[:n])
 	}
 }
@@ -79,7 +75,7 @@ func TestDirectReadOfTheLastBlock(t *testing.T) {
 func TestFilledDiskGivesOnlyWhatIsFreed(t *testing.T) {
 	c := NewCrash("/data")
 	spare := mustWrite(t, c, "/data/spare", nil)
-	if err := errors.Join(spare.(Allocator).Allocate(BlockSize), spare.Sync()); err != nil {
+	if err := errors.Join(spare.Allocate(BlockSize), spare.Sync()); err != nil {
 		t.Fatal(err)
 	}
 	c = c.AfterPowerCut(0)

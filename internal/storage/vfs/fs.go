@@ -58,6 +58,12 @@ type File interface {
 	Truncate(size int64) error
 	// Sync makes the content and size durable (fdatasync).
 	Sync() error
+	// Allocate gives the file space for size bytes, and leaves its own size alone. That is durable after Sync.
+	// The error is errors.ErrUnsupported if the file system cannot do so.
+	Allocate(size int64) error
+	// ReadDirect is ReadAt for a whole block, past the page cache. The cache reads many blocks at once, and
+	// fails for all of them if one is bad. It may return no error at the end of the file.
+	ReadDirect(block []byte, pos int64) (int, error)
 	// CheckName fails if name is known to lead to no file, or to another one.
 	CheckName(name string) error
 }
@@ -68,13 +74,6 @@ type RangeWriter interface {
 	// WriteBack writes a range and waits for the disk, without making it durable. Treat
 	// an error like that of Sync, which does not report it again.
 	WriteBack(pos, size int64) error
-}
-
-// Allocator is a File that can hold disk space.
-type Allocator interface {
-	// Allocate gives the file space for size bytes, and leaves its own size alone. That is durable after Sync.
-	// The error is errors.ErrUnsupported if the file system cannot do so.
-	Allocate(size int64) error
 }
 
 // PageCache is a File whose reads go through a cache.

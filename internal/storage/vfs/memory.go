@@ -34,7 +34,7 @@ type node struct {
 	unreadable   map[int64]bool   // positions of the blocks that the disk cannot read
 	locked       bool
 
-	allocated, durableAllocated int64 // see Allocator
+	allocated, durableAllocated int64 // see File.Allocate
 }
 
 // Memory returns an empty in-memory file system of unlimited size.

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"math"
 	"time"
@@ -66,6 +67,10 @@ func (f *memoryFile) CheckName(name string) error {
 	}
 	return nil
 }
+
+func (f *memoryFile) Allocate(int64) error { return errors.ErrUnsupported }
+
+func (f *memoryFile) ReadDirect(block []byte, pos int64) (int, error) { return f.ReadAt(block, pos) }
 
 func (f *memoryFile) Close() error { return nil }
 

@@ -36,6 +36,7 @@ type readOnlyFile struct {
 
 func (f readOnlyFile) WriteAt([]byte, int64) (int, error) { return 0, readOnlyError("write", f.name) }
 func (f readOnlyFile) Truncate(int64) error               { return readOnlyError("truncate", f.name) }
+func (f readOnlyFile) Allocate(int64) error               { return readOnlyError("allocate", f.name) }
 func (readOnlyFile) Sync() error                          { return nil }
 
 func readOnlyError(op, name string) error { return &fs.PathError{Op: op, Path: name, Err: ErrReadOnly} }

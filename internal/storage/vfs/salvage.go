@@ -15,13 +15,6 @@ func IsUnreadable(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENODATA) || errors.Is(err, syscall.EILSEQ)
 }
 
-// directReader is a File that can read one block past the page cache. The cache reads many blocks at once,
-// and fails for all of them if one is bad.
-type directReader interface {
-	// ReadDirect is ReadAt for a whole block. It may return no error at the end of the file.
-	ReadDirect(block []byte, pos int64) (int, error)
-}
-
 // Salvaged is a File whose unreadable blocks read as zeros. Use it only for content that has a checksum.
 type Salvaged struct {
 	File
@@ -41,10 +34,6 @@ func (s *Salvaged) ReadAt(p []byte, pos int64) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	read := s.File.ReadAt
-	if direct, ok := s.File.(directReader); ok {
-		read = direct.ReadDirect
-	}
 	block := make([]byte, BlockSize)
 	for at := pos + int64(n); n < len(p); at = pos + int64(n) {
 		if at >= size {
@@ -52,7 +41,7 @@ func (s *Salvaged) ReadAt(p []byte, pos int64) (int, error) {
 		}
 		start := at - at%BlockSize
 		clear(block)
-		_, err := read(block, start)
+		_, err := s.ReadDirect(block, start)
 		switch {
 		case IsUnreadable(err):
 			s.bad.Add(1)
