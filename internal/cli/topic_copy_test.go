@@ -21,7 +21,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/cli/topiccopy"
+	"kaasd/internal/cli/topiccmd/topiccopy"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage/vfs"
 )

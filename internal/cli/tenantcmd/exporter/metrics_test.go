@@ -63,7 +63,7 @@ func TestMissingBrokerHasNoValues(t *testing.T) {
 
 func TestRulesAndReferenceMatchTheMetrics(t *testing.T) {
 	read := func(path string) string {
-		content, err := os.ReadFile("../../../" + path)
+		content, err := os.ReadFile("../../../../" + path)
 		if err != nil {
 			t.Fatal(err)
 		}
