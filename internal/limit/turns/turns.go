@@ -17,14 +17,14 @@ const maxUrgentRun = 4
 type Slots struct {
 	mu        sync.Mutex
 	size      int
-	free      int                        // negative after Resize has removed slots that are held
-	round     []Tenant                   // the tenants that wait, the next one first; without Urgent
-	queues    map[Tenant][]chan struct{} // of each tenant that waits; never empty
+	free      int // negative after Resize has removed slots that are held
+	tenants   Queue[chan struct{}]
+	urgent    []chan struct{} // the callers of Urgent
 	urgentRun int
 }
 
 // New returns n free slots.
-func New(n int) *Slots { return &Slots{size: n, free: n, queues: map[Tenant][]chan struct{}{}} }
+func New(n int) *Slots { return &Slots{size: n, free: n} }
 
 // Acquire takes a free slot and returns nil, or returns a channel that is closed when the
 // caller has been given a slot. Only then does it call tenant.
@@ -35,12 +35,12 @@ func (s *Slots) Acquire(tenant func() Tenant) <-chan struct{} {
 		s.free--
 		return nil
 	}
-	key := tenant()
-	if s.queues[key] == nil && key != Urgent {
-		s.round = append(s.round, key)
-	}
 	turn := make(chan struct{})
-	s.queues[key] = append(s.queues[key], turn)
+	if key := tenant(); key == Urgent {
+		s.urgent = append(s.urgent, turn)
+	} else {
+		s.tenants.Push(key, turn)
+	}
 	return turn
 }
 
@@ -56,11 +56,9 @@ func (s *Slots) Release() {
 func (s *Slots) Cancel(tenant Tenant, turn <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queues[tenant] = slices.DeleteFunc(s.queues[tenant], func(other chan struct{}) bool { return other == turn })
-	if len(s.queues[tenant]) == 0 {
-		delete(s.queues, tenant)
-		s.round = slices.DeleteFunc(s.round, func(other Tenant) bool { return other == tenant })
-	}
+	isTurn := func(other chan struct{}) bool { return other == turn }
+	s.urgent = slices.DeleteFunc(s.urgent, isTurn)
+	s.tenants.Remove(tenant, isTurn)
 }
 
 // Resize changes the number of slots to n. Callers keep the slots that they hold.
@@ -75,36 +73,21 @@ func (s *Slots) Resize(n int) {
 }
 
 func (s *Slots) release() {
-	urgentIsNext := len(s.round) == 0 || s.urgentRun < maxUrgentRun
+	urgentIsNext := s.tenants.Tenants() == 0 || s.urgentRun < maxUrgentRun
 	switch {
 	case s.free < 0:
 		s.free++
-	case s.queues[Urgent] != nil && urgentIsNext:
+	case len(s.urgent) > 0 && urgentIsNext:
 		s.urgentRun++
-		s.serve(Urgent)
-	case len(s.round) > 0:
+		close(s.urgent[0])
+		s.urgent = s.urgent[1:]
+	case s.tenants.Tenants() > 0:
 		s.urgentRun = 0
-		tenant := s.round[0]
-		s.round = slices.Delete(s.round, 0, 1)
-		s.serve(tenant)
-		if s.queues[tenant] != nil {
-			s.round = append(s.round, tenant)
-		}
+		close(s.tenants.Pop())
 	default:
 		s.urgentRun = 0
 		s.free++
 	}
-}
-
-// serve gives a slot to the first caller of a tenant.
-func (s *Slots) serve(tenant Tenant) {
-	queue := s.queues[tenant]
-	close(queue[0])
-	if len(queue) == 1 {
-		delete(s.queues, tenant)
-		return
-	}
-	s.queues[tenant] = queue[1:]
 }
 
 // Free returns the number of slots that nobody holds.

@@ -59,7 +59,7 @@ func TestResizeLeavesHeldSlotsAlone(t *testing.T) {
 		{s.Release, 0, 2},
 	} {
 		step.do()
-		if waiting, free := len(s.queues[Own("a")]), s.Free(); waiting != step.waiting || free != step.free {
+		if waiting, free := len(s.tenants.items[Own("a")]), s.Free(); waiting != step.waiting || free != step.free {
 			t.Errorf("step %d: got %d waiting and %d free, want %d and %d", i, waiting, free, step.waiting, step.free)
 		}
 	}

@@ -85,7 +85,7 @@ func TestDeadlineEndsWaitBehindHungWrite(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	rescue := time.AfterFunc(10*time.Second, func() { close(resume) })
-	var first *round
+	var first *outcome
 	for name, wait := range waits {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		if err := wait.call(ctx, l, end); !errors.Is(err, context.DeadlineExceeded) {

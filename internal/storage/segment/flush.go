@@ -121,11 +121,11 @@ func (l *Log) leavesSyncToWAL() bool {
 
 // commitAll commits what is not durable yet, mostly in one group. It syncs only sealed segments.
 func (f *flusher) commitAll(phase int, logs []*Log) {
-	var rounds []*round
+	var outcomes []*outcome
 	var rolled []*Log
 	for _, l := range logs {
 		if end := l.end.Load(); l.commit.durableEnd.Load() < end && l.failed.Load() == nil {
-			rounds = append(rounds, l.commit.join(l, end))
+			outcomes = append(outcomes, l.commit.join(l, end))
 		}
 		if l.commit.hasSealed.Load() && l.commit.syncingSealed.CompareAndSwap(false, true) {
 			rolled = append(rolled, l)
@@ -141,11 +141,11 @@ func (f *flusher) commitAll(phase int, logs []*Log) {
 		_ = l.sync(false) // it logs its errors
 	})
 	// The commits need no waiter. One is enough to notice that they are late.
-	if len(rounds) == 0 || !f.waiting[phase].CompareAndSwap(false, true) {
+	if len(outcomes) == 0 || !f.waiting[phase].CompareAndSwap(false, true) {
 		return
 	}
 	defer f.waiting[phase].Store(false)
-	for _, r := range rounds {
+	for _, r := range outcomes {
 		select {
 		case <-r.done:
 		case <-f.store.closed:

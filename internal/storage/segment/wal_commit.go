@@ -51,17 +51,10 @@ type groupCommit struct {
 
 	mu       sync.Mutex
 	writing  bool
-	delay    *time.Timer // nil until it is first needed
-	delaying bool        // delay is set
-	internal []*Log      // every tenant waits for these, so they go first
-	waiting  map[turns.Tenant]*tenantCommits
-	turns    []*tenantCommits // the values of waiting, the next one first
-}
-
-// tenantCommits are the queued logs of one tenant, the oldest first.
-type tenantCommits struct {
-	tenant turns.Tenant
-	logs   []*Log
+	delay    *time.Timer       // nil until it is first needed
+	delaying bool              // delay is set
+	internal []*Log            // every tenant waits for these, so they go first
+	waiting  turns.Queue[*Log] // the other logs, by their last writer
 }
 
 // copiedCommit is a commit in the current group.
@@ -90,15 +83,10 @@ func (g *groupCommit) enqueue(l *Log, writer turns.Tenant) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch t := g.waiting[writer]; {
-	case l.tp.IsInternal():
+	if l.tp.IsInternal() {
 		g.internal = append(g.internal, l)
-	case t != nil:
-		t.logs = append(t.logs, l)
-	default:
-		t = &tenantCommits{writer, []*Log{l}}
-		g.waiting[writer] = t
-		g.turns = append(g.turns, t)
+	} else {
+		g.waiting.Push(writer, l)
 	}
 	// A timer that is set is left alone, because setting it can wake another thread.
 	if g.writing || g.delaying {
@@ -141,18 +129,18 @@ func (g *groupCommit) start(inline bool) {
 }
 
 // hasCommits reports whether a log is queued. The caller holds mu.
-func (g *groupCommit) hasCommits() bool { return len(g.internal)+len(g.turns) > 0 }
+func (g *groupCommit) hasCommits() bool { return len(g.internal)+g.waiting.Tenants() > 0 }
 
 // writeGroup commits one group. If no commit is left, it ends the writing and returns false.
 func (g *groupCommit) writeGroup() (more bool) {
 	g.mu.Lock()
-	unserved := len(g.turns)
+	unserved := g.waiting.Tenants()
 	for g.group.Len() < maxRoundBytes {
 		var l *Log
 		if len(g.internal) > 0 {
 			l, g.internal = g.internal[0], g.internal[1:]
-		} else if len(g.turns) > 0 && (unserved > 0 || g.group.Len() < groupBytes) {
-			l = g.takeTurn()
+		} else if g.waiting.Tenants() > 0 && (unserved > 0 || g.group.Len() < groupBytes) {
+			l = g.waiting.Pop()
 			unserved--
 		} else {
 			break
@@ -170,19 +158,6 @@ func (g *groupCommit) writeGroup() (more bool) {
 		g.store.endTask()
 	}
 	return g.writing
-}
-
-// takeTurn removes the oldest log of the next tenant from the queue. The caller holds mu.
-func (g *groupCommit) takeTurn() *Log {
-	t := g.turns[0]
-	l := t.logs[0]
-	g.turns, t.logs = g.turns[1:], t.logs[1:]
-	if len(t.logs) > 0 {
-		g.turns = append(g.turns, t)
-	} else {
-		delete(g.waiting, t.tenant)
-	}
-	return l
 }
 
 // add begins the commit of a log, and copies its batches into the group. If that fails, the log

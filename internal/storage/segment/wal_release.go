@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A release begins when this part of the WAL is used. The later, the more each sync of a log covers.
+	// A release begins when this part of the WAL is used. If it began earlier, each log would be synced more often.
 	releaseFrom = 0.5
 
 	// A release syncs one log at a time, which leaves the disk's queue to the commits. After slowAfter, it syncs
