@@ -26,7 +26,7 @@ docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$
 .PHONY: build demo tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-durable bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
-demo:   ; $(GO) run $(QUICK) ./cmd/kaasd demo
+demo:   ; $(GO) run $(QUICK) -tags nocluster ./cmd/kaasd demo
 version: ; @echo $(VERSION)
 # The slowest packages start first.
 test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers $(UNIT)
