@@ -25,7 +25,7 @@ import (
 //   - A fetch with an unknown or unauthorized partition gets no session.
 //   - Only the user that created a session can use it.
 func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResponse, error) {
-	f := fetchCall{h: h, c: c, byID: c.header.Version >= 13, committed: req.IsolationLevel == 1}
+	f := fetchCall{h: h, c: c, turns: h.turnsOf(c), byID: c.header.Version >= 13, committed: req.IsolationLevel == 1}
 	if err := f.prepare(fetchsession.CountPartitions(req)); err != nil {
 		return nil, err
 	}
@@ -109,6 +109,7 @@ func (f *fetchCall) allResolved() bool {
 
 // fetchCall is the state of one Fetch request.
 type fetchCall struct {
+	turns     *fetchTurns
 	h         *Handlers
 	c         *call
 	byID      bool               // topics are identified by ID
@@ -296,7 +297,7 @@ func (f *fetchCall) reserveQuota() bool {
 	limit := max(0, f.c.grant.Bytes-overhead)
 	f.cut = limit < f.found || f.capped && f.anyShort()
 	// Topic rules cut later, and can only choose among the partitions that were read.
-	ruleMayCut := f.c.turns.wasCut && f.c.quotas().HasFetchTopicLimits() && f.anyShort()
+	ruleMayCut := f.turns.wasCut && f.c.quotas().HasFetchTopicLimits() && f.anyShort()
 	if f.cut || ruleMayCut {
 		f.readByTurn(min(limit, f.maxBytes))
 	}

@@ -40,7 +40,7 @@ func (f *fetchCall) lists(key turnKey) bool {
 
 // startPassedTurns is step 3.
 func (f *fetchCall) startPassedTurns() {
-	for rule, turn := range f.c.turns.byRule {
+	for rule, turn := range f.turns.byRule {
 		if turn.passes > 0 && !turn.early && f.lists(turn.key) {
 			turn.early = true
 			f.c.quotas().StartTopicSlot(rule, f.c.fetchTime)
@@ -50,7 +50,7 @@ func (f *fetchCall) startPassedTurns() {
 
 // endRuleTurns is steps 1 and 2.
 func (f *fetchCall) endRuleTurns() {
-	turns, quotas, now := &f.c.turns, f.c.quotas(), f.c.fetchTime
+	turns, quotas, now := f.turns, f.c.quotas(), f.c.fetchTime
 	for rule, turn := range turns.byRule {
 		delivered := slices.ContainsFunc(f.order, func(fp *fetchPartition) bool {
 			return fp.records != nil && quotas.IsUnderRule(fp.name, rule)

@@ -77,7 +77,7 @@ func (f *fetchCall) chargeTopics() {
 	if !f.c.quotas().HasFetchTopicLimits() {
 		return
 	}
-	if f.order == nil && f.c.turns.active() {
+	if f.order == nil && f.turns.active() {
 		f.orderByTurn()
 	}
 	for _, fp := range f.order {

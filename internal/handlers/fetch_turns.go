@@ -76,6 +76,9 @@ func (t *fetchTurns) moveLast(k turnKey) {
 	t.last[k] = t.count
 }
 
+// End is called when the connection has closed.
+func (t *fetchTurns) End() { t.forget() }
+
 func (t *fetchTurns) forget() {
 	if n := len(t.last) - ownTurns; n > 0 {
 		t.inBroker.Add(-int64(n))
@@ -137,7 +140,7 @@ func (f *fetchCall) orderByTurn() {
 			f.order = append(f.order, fp)
 		}
 	}
-	sortByTurn(&f.c.turns, f.order)
+	sortByTurn(f.turns, f.order)
 }
 
 // readByTurn repeats the last read with another limit, and in the order of the turns. The
@@ -152,9 +155,9 @@ func (f *fetchCall) readByTurn(limit int) {
 }
 
 func (f *fetchCall) endTurns() {
-	f.c.turns.noteResponse(f.cut, f.c.fetchTime)
-	if f.c.turns.active() {
-		endTurns(&f.c.turns, f.order)
+	f.turns.noteResponse(f.cut, f.c.fetchTime)
+	if f.turns.active() {
+		endTurns(f.turns, f.order)
 		f.endRuleTurns()
 	}
 }
@@ -163,7 +166,7 @@ func (f *fetchCall) endTurns() {
 // limit has left out if a later one delivers.
 func (f *shareFetchCall) orderByTurn() {
 	order := f.order()
-	sortByTurn(&f.c.turns, order)
+	sortByTurn(f.turns, order)
 	f.partitions = make([]sharePartition, len(order))
 	for i, p := range order {
 		f.partitions[i] = *p
@@ -172,9 +175,9 @@ func (f *shareFetchCall) orderByTurn() {
 }
 
 func (f *shareFetchCall) endTurns() {
-	f.c.turns.noteResponse(f.cut, f.c.fetchTime)
-	if f.c.turns.active() {
-		endTurns(&f.c.turns, f.order())
+	f.turns.noteResponse(f.cut, f.c.fetchTime)
+	if f.turns.active() {
+		endTurns(f.turns, f.order())
 	}
 }
 

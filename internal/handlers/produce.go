@@ -40,7 +40,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	if err := c.admitToTopics(req); err != nil {
 		return nil, err
 	}
-	p := produceCall{h: h, c: c, resp: newProduceResponse(req), partitions: countPartitions(req), writer: c.Tenant()}
+	p := produceCall{h: h, c: c, conn: c.state[produceConn](), resp: newProduceResponse(req), partitions: countPartitions(req), writer: c.Tenant()}
 	if h.clustered() {
 		p.admitGrowth = func() error { return c.admitGrowth(req) }
 	}
@@ -116,6 +116,7 @@ func countPartitions(req *message.ProduceRequest) int {
 
 // produceCall is the state of one Produce request.
 type produceCall struct {
+	conn       *produceConn
 	h          *Handlers
 	c          *call
 	resp       *message.ProduceResponse

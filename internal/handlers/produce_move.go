@@ -59,6 +59,7 @@ func (p *produceCall) moveDeadline(req *message.ProduceRequest) time.Time {
 // partitions. It waits in the connection's pipeline, so later requests are served meanwhile.
 type heldResponse struct {
 	session     *session
+	logs        *heldLogs
 	resp        *message.ProduceResponse
 	misdirected []misdirectedBatch
 	moving      []cluster.LogID
@@ -71,7 +72,7 @@ func (p *produceCall) redirect(req *message.ProduceRequest) *heldResponse {
 	if len(p.misdirected) == 0 || req.Acks == 0 {
 		return nil
 	}
-	r := &heldResponse{session: p.c.session, resp: p.resp, misdirected: p.misdirected, deadline: p.moveDeadline(req)}
+	r := &heldResponse{session: p.c.session, logs: &p.conn.heldLogs, resp: p.resp, misdirected: p.misdirected, deadline: p.moveDeadline(req)}
 	var rejected []cluster.LogID
 	for _, b := range p.misdirected {
 		// A broker without a lease also rejects partitions that do not exist.
@@ -83,10 +84,10 @@ func (p *produceCall) redirect(req *message.ProduceRequest) *heldResponse {
 		}
 	}
 	r.addHints()
-	if len(r.moving) == 0 && len(p.awaited) == 0 && !p.c.heldLogs.holding() {
+	if len(r.moving) == 0 && len(p.awaited) == 0 && !p.conn.heldLogs.holding() {
 		return nil
 	}
-	p.c.heldLogs.hold(rejected)
+	p.conn.heldLogs.hold(rejected)
 	return r
 }
 
@@ -110,6 +111,6 @@ func (r *heldResponse) wait(ctx context.Context) (changed bool) {
 		stop()
 	}
 	r.addHints()
-	s.heldLogs.release(func(log cluster.LogID) bool { return s.leaderHint(log.Topic, log.Partition, errMisdirected) != nil })
+	r.logs.release(func(log cluster.LogID) bool { return s.leaderHint(log.Topic, log.Partition, errMisdirected) != nil })
 	return true
 }

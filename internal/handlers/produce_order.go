@@ -83,17 +83,17 @@ func sequenceKey(t *message.ProduceTopic, p *message.ProducePartition) (key uint
 
 // checkOrder returns an error if a batch directly follows a rejected one that the log lacks.
 func (p *produceCall) checkOrder(log *partition.Partition, b producedBatch) error {
-	if len(p.c.rejected) == 0 {
+	if len(p.conn.rejected) == 0 {
 		return nil
 	}
 	requested := &b.topic.PartitionData[b.index]
 	key, idempotent := sequenceKey(b.topic, requested)
-	last, ok := p.c.rejected[key]
+	last, ok := p.conn.rejected[key]
 	batch := record.Batch(requested.Records.Bytes)
 	if ok && idempotent && last.nextSequence == batch.BaseSequence() && !p.hasPredecessor(log, batch) {
 		return last.followerError()
 	}
-	delete(p.c.rejected, key)
+	delete(p.conn.rejected, key)
 	return nil
 }
 
@@ -120,8 +120,8 @@ func (p *produceCall) trackRejected(req *message.ProduceRequest) {
 	if !p.failed {
 		return
 	}
-	if p.c.rejected == nil {
-		p.c.rejected = rejectedBatches{}
+	if p.conn.rejected == nil {
+		p.conn.rejected = rejectedBatches{}
 	}
 	for i := range req.TopicData {
 		t := &req.TopicData[i]
@@ -131,12 +131,12 @@ func (p *produceCall) trackRejected(req *message.ProduceRequest) {
 			if !idempotent || !isUnavailable(code) {
 				continue
 			}
-			if len(p.c.rejected) == maxRejectedBatches {
+			if len(p.conn.rejected) == maxRejectedBatches {
 				p.c.reply.Close = true
 				return
 			}
 			next := (record.Batch(t.PartitionData[j].Records.Bytes).LastSequence() + 1) & math.MaxInt32
-			p.c.rejected[key] = rejectedBatch{next, code}
+			p.conn.rejected[key] = rejectedBatch{next, code}
 		}
 	}
 }
@@ -208,7 +208,7 @@ func (h *heldLogs) has(log cluster.LogID) bool {
 
 // checkHeld returns an error if a batch for a log of this broker may be queued behind a held rejection.
 func (p *produceCall) checkHeld(log cluster.LogID) error {
-	if !p.c.heldLogs.has(log) {
+	if !p.conn.heldLogs.has(log) {
 		return nil
 	}
 	if moving, _ := p.h.Cluster.Moving(log); !moving {

@@ -19,7 +19,7 @@ import (
 
 // session is the state of one connection. The server calls its methods sequentially,
 // except for Sent, which may overlap a later request. Other goroutines may read only
-// conn, login, identity and activity, and use heldLogs and moveWaits.
+// conn, login, identity and activity, and use moveWaits.
 type session struct {
 	h               *Handlers
 	conn            server.Conn
@@ -50,8 +50,6 @@ type session struct {
 	hasNames  bool
 
 	sawCluster bool // a request has asked for brokers or leaders
-	rejected   rejectedBatches
-	heldLogs   heldLogs
 	moveWaits  moveWaits
 	lastWait   tenant.WaitCause // what most recently delayed a request
 	joinMute   *quota.Mute      // has held the current Produce request; see holdProduce
@@ -61,7 +59,7 @@ type session struct {
 	backlogDone func()     // from Backlog.AdmitProduce, until it is called
 
 	shareSessions []boundShareSession // least recently used first
-	turns         fetchTurns
+	states        []any               // see state
 }
 
 // login is the result of authentication by SASL or client certificate.
@@ -84,7 +82,6 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 		host = c.Remote.String()
 	}
 	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
-	s.turns.inBroker = &h.fetchTurns
 	s.lastWait = tenant.ForMemory // every other wait names itself, however short
 	s.activity.Since = time.Now()
 	s.conn.TLS = nil // frees several KiB per connection

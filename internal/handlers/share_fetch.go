@@ -31,7 +31,7 @@ func (h *Handlers) shareFetch(c *call, req *message.ShareFetchRequest) (*message
 	if err != nil {
 		return nil, err
 	}
-	f := &shareFetchCall{c: c, req: req, config: &c.image.GroupConfig(orEmpty(req.GroupID)).Share,
+	f := &shareFetchCall{c: c, turns: h.turnsOf(c), req: req, config: &c.image.GroupConfig(orEmpty(req.GroupID)).Share,
 		deadline: c.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond)}
 	defer f.release()
 	c.fetchTime = c.now
@@ -45,7 +45,7 @@ func (h *Handlers) shareFetch(c *call, req *message.ShareFetchRequest) (*message
 	}
 	if req.ShareSessionEpoch != share.CloseEpoch && req.MaxRecords > 0 {
 		f.resolve(keys, listed)
-		if c.turns.active() {
+		if f.turns.active() {
 			f.orderByTurn()
 		}
 		err = f.await()
@@ -68,6 +68,7 @@ const (
 
 // shareFetchCall is the state of one ShareFetch request.
 type shareFetchCall struct {
+	turns    *fetchTurns
 	c        *call
 	req      *message.ShareFetchRequest
 	config   *metadata.ShareConfig
