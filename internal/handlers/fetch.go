@@ -294,7 +294,7 @@ func (f *fetchCall) reserveQuota() bool {
 		f.release()
 		return false
 	}
-	limit := max(0, f.c.grant.Bytes-overhead)
+	limit := max(0, f.c.grantedBytes()-overhead)
 	f.cut = limit < f.found || f.capped && f.anyShort()
 	// Topic rules cut later, and can only choose among the partitions that were read.
 	ruleMayCut := f.turns.wasCut && f.c.quotas().HasFetchTopicLimits() && f.anyShort()

@@ -94,7 +94,7 @@ func (f *fetchCall) chargeTopics() {
 		}
 	}
 	if t, all := f.skipTopicsInDebt(); all {
-		f.c.throttle = t
+		f.c.addThrottle(t)
 	}
 }
 

@@ -164,6 +164,6 @@ func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{})
 		f.interrupted = true
 	}
 	f.c.fetchTime = time.Now()
-	f.c.parked += f.c.fetchTime.Sub(start)
+	f.c.addWait(start)
 	return context.Cause(f.c.ctx) // non-nil if the client disconnected
 }

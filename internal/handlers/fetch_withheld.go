@@ -28,11 +28,7 @@ func (f *fetchCall) showsFalseGap() bool {
 
 // withoutTopics returns the response that makes a client repeat its fetch. It is not charged.
 func (f *fetchCall) withoutTopics() *message.FetchResponse {
-	if f.c.granted {
-		f.c.refundGrant()
-		f.c.grant.ReleaseSlots(f.c.throttle)
-	}
-	f.c.mustRepeat = true
+	f.c.withhold()
 	resp := f.empty()
 	// Java and sarama reject this response unless it has a throttle time. A real one replaces this.
 	resp.ThrottleTimeMs = 1

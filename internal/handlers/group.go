@@ -36,7 +36,7 @@ func (c *call) parkUntil(done <-chan struct{}) bool {
 	start := time.Now()
 	parked, resume := c.request.Park(c.ctx)
 	defer resume()
-	defer func() { c.parked += time.Since(start) }()
+	defer c.addWait(start)
 	select {
 	case <-done:
 		return true

@@ -1,10 +1,6 @@
 package handlers
 
 import (
-	"context"
-	"time"
-
-	"kaasd/internal/group"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
@@ -48,21 +44,6 @@ func (c *call) authorizeDescribeAll(topics []string) error {
 		}
 	}
 	return nil
-}
-
-// groupContext returns a context that excludes waits for the group log from the
-// request's handling time. Matching topics and computing assignments still count.
-func (c *call) groupContext() context.Context { return group.WithWaitTime(c.ctx, &c.committing) }
-
-// awaitGroup is awaitCommit for a call to a group that also computes. That part still counts as handling time.
-func (c *call) awaitGroup(f func(context.Context)) {
-	var waited, took time.Duration
-	c.awaitCommit(func() {
-		start := time.Now()
-		f(group.WithWaitTime(c.ctx, &waited))
-		took = time.Since(start)
-	})
-	c.committing -= took - waited
 }
 
 // checkDescribedGroup rejects an empty group ID in a describe request.

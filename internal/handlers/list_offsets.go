@@ -7,7 +7,6 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
-	"kaasd/internal/quota/bucket"
 	"kaasd/internal/storage"
 )
 
@@ -102,7 +101,7 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 	}
 	c.yield(func() { found, err = log.ListOffset(ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
 	if searched.Bytes > 0 {
-		c.throttle = bucket.Larger(c.throttle, c.quotas().ChargeSearch(t.Name, searched.Bytes, time.Now()))
+		c.addThrottle(c.quotas().ChargeSearch(t.Name, searched.Bytes, time.Now()))
 	}
 	return found, err
 }

@@ -11,7 +11,6 @@ import (
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
-	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
@@ -51,7 +50,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.appendStaged()
 		p.appendArriving(req)
 	}
-	c.throttle = bucket.Larger(c.throttle, c.quotas().Charge(model.Produce, c.size, c.now))
+	c.addThrottle(c.quotas().Charge(model.Produce, c.size, c.now))
 	held := p.redirect(req)
 	if h.clustered() {
 		p.trackRejected(req)
@@ -61,7 +60,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		c.reply.Ready, c.revise = nil, held.wait
 	}
 	if req.Acks == 0 {
-		c.exempt = true
+		c.exemptTime()
 		c.reply.Close = p.failed // with acks=0, the only way to signal an error
 		return nil, nil
 	}
@@ -213,7 +212,7 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 				p.append(b)
 			}
 		}
-		p.c.throttle = bucket.Larger(p.c.quotas().ChargeTopic(t.Name, recordBytes(requested), p.c.now), p.c.throttle)
+		p.c.addTopicThrottle(p.c.quotas().ChargeTopic(t.Name, recordBytes(requested), p.c.now))
 	}
 }
 

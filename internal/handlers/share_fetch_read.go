@@ -160,9 +160,9 @@ func (f *shareFetchCall) acquire(found int, atEnd bool) (done bool, err error) {
 	if !c.takeGrant(found+overhead, atEnd) {
 		return true, nil
 	}
-	f.cut = c.grant.Bytes < found+overhead
+	f.cut = c.grantedBytes() < found+overhead
 	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == acquireRecords,
-		RangeSize: int64(f.req.BatchSize), Bytes: min(c.grant.Bytes-overhead, f.maxBytes()), AtLeast1: true}
+		RangeSize: int64(f.req.BatchSize), Bytes: min(c.grantedBytes()-overhead, f.maxBytes()), AtLeast1: true}
 	for i := range f.partitions {
 		p := &f.partitions[i]
 		f.cut = f.cut || p.skipped
@@ -181,7 +181,8 @@ func (f *shareFetchCall) acquire(found int, atEnd bool) (done bool, err error) {
 		}
 	}
 	if t, all := f.skipTopicsInDebt(); all {
-		c.throttle, done = t, true
+		c.addThrottle(t)
+		done = true
 	}
 	return done, nil
 }

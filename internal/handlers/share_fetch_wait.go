@@ -20,7 +20,7 @@ func (f *shareFetchCall) await() error {
 		}
 		topicThrottle, allSkipped := f.skipTopicsInDebt()
 		if allSkipped {
-			f.c.throttle = topicThrottle
+			f.c.addThrottle(topicThrottle)
 			return nil
 		}
 		found, more := f.scan()

@@ -145,9 +145,8 @@ func (c *call) createInternalTopics(topics []message.StreamsTopicInfo) string {
 		}
 		req.Topics = append(req.Topics, requested)
 	}
-	throttle := c.throttle
-	_, errs := c.createAll(&req, nil)
-	c.throttle = throttle
+	var errs []error
+	c.unthrottled(func() { _, errs = c.createAll(&req, nil) })
 	for i, err := range errs {
 		if err != nil && kafka.CodeOf(err) != kafka.TopicAlreadyExists {
 			return "cannot create " + strconv.Quote(topics[i].Name) + ": " + cmp.Or(orEmpty(c.limitMessage(err)), c.code(err).String())
