@@ -22,7 +22,7 @@
 //
 // SCRAM follows RFC 5802 and RFC 7677 without channel binding or SASLprep. Names are
 // compared byte for byte, as in Kafka. Framing, the delay after a failure and metrics
-// belong to package handlers.
+// belong to package handlers/request.
 //
 // # Principal mapping
 //

@@ -71,7 +71,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		return errors.Join(err, stop(early, b.cfg.ShutdownTimeout))
 	}
 	// Before clients are served, which could auto-create these topics with other settings.
-	b.handlers.CreateInitialTopics(ctx, b.cfg.InitialTopics)
+	b.handlers.Topics.CreateInitialTopics(ctx, b.cfg.InitialTopics)
 	var components []*component
 	for _, s := range b.services() {
 		components = append(components, startComponent(s.name, s.run, ended))
@@ -86,10 +86,10 @@ func (b *Broker) services() []service {
 	first, last := b.backend.services()
 	return slices.Concat(b.tenantFileService(), first, b.controlService(), []service{
 		{"server", b.server.Run},
-		{"fetch sessions", b.handlers.ExpireFetchSessions},
-		{"trim log", b.handlers.LogTrims},
+		{"fetch sessions", b.handlers.Fetch.ExpireSessions},
+		{"trim log", b.handlers.Topics.LogTrims},
 	}, b.fileServices(), []service{
-		{"replaced passwords", b.handlers.RetryReplacements},
+		{"replaced passwords", b.handlers.Access.RetryReplacements},
 		{"quotas", b.quotas.Run},
 		{"stored tenants", b.watchAuthorizer},
 		{"tokens", b.runTokens},

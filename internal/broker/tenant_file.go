@@ -43,7 +43,7 @@ func (b *Broker) startTenantFile(ctx context.Context) {
 	}
 	metric.With(b.reg).GaugeFunc("kaasd_tenants_file_former_members_with_access",
 		"Users whom the tenant file has taken out of a namespace, and who therefore reach other tenants' data.",
-		func() float64 { return float64(len(b.handlers.TenantConfig.FormerMembersWithAccess())) })
+		func() float64 { return float64(len(b.handlers.Configs.Tenants.FormerMembersWithAccess())) })
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
 		if old.Tenants() != next.Tenants() {
 			b.tenantApplier.TenantsChanged()
@@ -95,7 +95,7 @@ func (noPeers) IsController() bool { return true }
 func (noPeers) Reports(context.Context) ([]tenantfile.Report, error) { return nil, nil }
 
 func (n noPeers) planTenants(ctx context.Context, req tenantplan.Request) (tenantplan.Plan, error) {
-	return n.b.handlers.TenantPlan(ctx, req)
+	return n.b.handlers.Configs.TenantPlan(ctx, req)
 }
 
 // tenantFileBroker implements tenantfile.Broker.
@@ -107,5 +107,5 @@ type tenantFileBroker struct {
 func (t tenantFileBroker) Tenants() *stored.Set { return t.b.metadata.Image().Tenants() }
 
 func (t tenantFileBroker) Store(ctx context.Context, updates tenantfile.Updates) error {
-	return t.b.handlers.TenantConfig.StoreFile(ctx, t.b.cfg.TenantsFile, updates, t.planTenants)
+	return t.b.handlers.Configs.Tenants.StoreFile(ctx, t.b.cfg.TenantsFile, updates, t.planTenants)
 }

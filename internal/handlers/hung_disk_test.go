@@ -8,6 +8,8 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/offsetstopic"
+	"kaasd/internal/handlers/fetch"
+	"kaasd/internal/handlers/groupapi"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
 	"kaasd/internal/server"
@@ -57,7 +59,7 @@ func TestCommitFailsInTimeOnDiskThatWasFast(t *testing.T) {
 		p := r.connect(plainListener)
 		for range 2 { // the retry waits behind the first commit
 			var resp message.OffsetCommitResponse
-			wantDuration(t, maxCommitWait, func() { p.get(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 2), &resp) })
+			wantDuration(t, groupapi.MaxCommitWait, func() { p.get(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 2), &resp) })
 			if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
 				t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
 			}
@@ -75,7 +77,7 @@ func TestOffsetsTopicFailsInTimeOnDiskThatWasFast(t *testing.T) {
 		if _, err := committer.session.Serve(t.Context(), &server.Request{Frame: frame, Received: time.Now()}); err != nil {
 			t.Fatal(err)
 		}
-		wantDuration(t, offsetsPartitionTimeout, func() {
+		wantDuration(t, fetch.OffsetsPartitionTimeout, func() {
 			got := r.connect(plainListener).listOffset(7, offsetstopic.Name, partition.Latest, -1)
 			if got.ErrorCode != kafka.NotLeaderOrFollower {
 				t.Errorf("got %s, want NOT_LEADER_OR_FOLLOWER", got.ErrorCode)

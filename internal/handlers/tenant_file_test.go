@@ -23,7 +23,7 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 	}
 	store := func(meanwhile func() error) error {
 		updates := tenantfile.Updates{{Old: r.Metadata.Image().Tenants().Get("a"), Entry: entry}}
-		return r.TenantConfig.StoreFile(t.Context(), "f", updates, func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
+		return r.Configs.Tenants.StoreFile(t.Context(), "f", updates, func(context.Context, tenantplan.Request) (tenantplan.Plan, error) {
 			return tenantplan.Plan{}, meanwhile()
 		})
 	}
@@ -264,7 +264,7 @@ func (b *fileBroker) step(t *testing.T, line string) {
 			t.Fatalf("got %s: %v, want %s", p.Cause, p, rest)
 		}
 	case "former":
-		if got := strings.Join(b.TenantConfig.FormerMembersWithAccess(), " "); got != rest {
+		if got := strings.Join(b.Configs.Tenants.FormerMembersWithAccess(), " "); got != rest {
 			t.Fatalf("got %q, want %s", got, line)
 		}
 	default:
@@ -283,7 +283,7 @@ func TestIncompletePlanLetsNobodyJoinANamespace(t *testing.T) {
 		keys[stored.KeyUsers] = users
 		entry, err := stored.Parse("a", keys)
 		b.must(err)
-		err = b.TenantConfig.StoreFile(t.Context(), "f", tenantfile.Updates{{Old: old, Entry: entry}}, incomplete)
+		err = b.Configs.Tenants.StoreFile(t.Context(), "f", tenantfile.Updates{{Old: old, Entry: entry}}, incomplete)
 		if (err != nil) != wantObstacle {
 			t.Errorf("%s: got %v, want an obstacle: %t", users, err, wantObstacle)
 		}

@@ -9,7 +9,7 @@ import (
 
 // The status allowance lets the members of a stored tenant find out which limit it has reached.
 // It is a few connections and a little request time on each broker, outside the tenant's limits.
-// Package handlers decides which requests may use it.
+// Package handlers/request decides which requests may use it.
 const (
 	// MaxStatusConnections is the number of connections in one tenant's allowance.
 	MaxStatusConnections = 8

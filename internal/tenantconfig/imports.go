@@ -23,7 +23,7 @@ func (s *Service) CheckUnsubscribed(ctx context.Context, e stored.Edit) error {
 		var topics []string
 		localOf := map[string]string{}
 		for _, local := range changed {
-			// A classic member without a grant subscribes to the second name; see embeddedNames in package handlers.
+			// A classic member without a grant subscribes to the second name; see embeddedNames in package groupapi.
 			for _, topic := range []string{old.Inward(codec.TopicName, local), old.Prefix() + local} {
 				topics = append(topics, topic)
 				localOf[topic] = local

@@ -133,9 +133,13 @@ var brokerIncidents = []incident{
 
 // buildWithBug returns a binary whose ListGroups meets an error without a code. No known request causes one.
 func buildWithBug(t *testing.T) string {
-	const handler = "internal/handlers/list_groups.go"
-	signature := regexp.MustCompile(`(?m)^func \(h \*Handlers\) listGroups\(.*\n`)
-	source := signature.ReplaceAll(readShipped(t, handler), []byte("${0}c.code(bug{})\n"))
+	const handler = "internal/handlers/groupapi/list_groups.go"
+	signature := regexp.MustCompile(`(?m)^func ListGroups\(c \*request\.Call, .*\{\n`)
+	source := readShipped(t, handler)
+	if !signature.Match(source) {
+		t.Fatalf("cannot plant the bug: no line of %s matches %s", handler, signature)
+	}
+	source = signature.ReplaceAll(source, []byte("${0}c.Code(bug{})\n"))
 	source = append(source, "type bug struct{}\nfunc (bug) Error() string { return `a bug` }\n"...)
 	dir := t.TempDir()
 	changed, overlay, binary := filepath.Join(dir, "handler.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "kaasd")

@@ -1,0 +1,67 @@
+package request
+
+import (
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/limit"
+	"kaasd/internal/server"
+)
+
+// Broker is what every request can reach.
+type Broker struct {
+	Options
+	Dependencies
+
+	loginLimiter   *auth.LoginLimiter
+	FailureLog     limit.LogLimiter
+	denialLog      limit.LogLimiter
+	unsupportedLog limit.LogLimiter
+	beforeLoginLog limit.LogLimiter
+	loginLog       limit.LogLimiter
+	rejectionLog   limit.LogLimiter
+	ResponseSlots  limit.Semaphore // limits concurrent work on large responses
+	spareHolds     sync.Pool       // of *sessionHold
+	Log            *zap.Logger
+	Audit          *zap.Logger
+	Metrics        *metrics
+	Routes         routes
+	// crash exits the process after a fatal panic. Tests replace it.
+	Crash func(cause any)
+}
+
+// NewBroker returns a broker without routes.
+func NewBroker(o Options, deps Dependencies, log *zap.Logger) *Broker {
+	b := &Broker{Options: o, Dependencies: deps, Log: log.Named("handlers"), Audit: log.Named("audit"), Crash: crash}
+	b.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
+	b.ResponseSlots = limit.NewCPUSemaphore()
+	b.Metadata.Subscribe(b.closeRevokedSessions)
+	b.Metadata.Subscribe(b.closeMovedSessions)
+	b.warnAboutStoredOffsetsTopic()
+	return b
+}
+
+// SetRoutes must be called once, before the first connection.
+func (b *Broker) SetRoutes(table []Route, reg prometheus.Registerer) {
+	b.Routes = indexRoutes(table)
+	b.Metrics = newMetrics(reg, b.Routes, b.Options)
+}
+
+// crash panics on a new goroutine, where nothing can recover.
+func crash(cause any) {
+	go func() { panic(cause) }()
+	select {}
+}
+
+// Connect creates the session of a new connection. It fails if the client certificate
+// cannot be mapped to a principal.
+func (b *Broker) Connect(c server.Conn) (server.Session, error) {
+	s, err := newSession(b, c)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}

@@ -1,0 +1,88 @@
+package request
+
+import (
+	"time"
+
+	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
+)
+
+// accounts holds what a call owes to its quotas. Families change it only through the methods of
+// Call, which are in the files quota_*.go.
+type accounts struct {
+	// throttle is reported in the response and mutes the connection.
+	throttle bucket.Throttle
+	// mustRepeat means that a limit or a download has kept the request from doing its work.
+	mustRepeat bool
+
+	// If granted is set, grant is the fetch quota that was reserved at Call.FetchTime. It is
+	// settled when the size of the response is known.
+	grant   quota.Grant
+	granted bool
+
+	// Time spent waiting, which request_percentage does not count.
+	parked     time.Duration // for records, a rebalance, memory or a CPU slot
+	committing time.Duration // for commits
+
+	charged time.Duration // handling time charged so far
+	exempt  bool          // the request is exempt from request_percentage
+
+	mutations map[string]bool // per charged topic, whether the mutation quota allowed it
+}
+
+// Quotas returns the quota client that the request is charged to.
+func (c *Call) Quotas() *quota.Client { return c.QuotaClient(c.Header.ClientID) }
+
+// QuotaClient returns the quota client for a client ID. It caches the last one, because
+// a connection rarely changes its ID.
+func (s *Session) QuotaClient(clientID string) *quota.Client {
+	if s.client == nil || s.clientID != clientID {
+		s.closeQuotaClient()
+		s.clientID = clientID
+		if s.holding.Load().IsStatus() {
+			s.client = s.Broker.Quotas.StatusClient(s.Principal().Name, clientID)
+		} else {
+			s.client = s.Broker.Quotas.Client(s.Principal().Name, clientID)
+		}
+	}
+	return s.client
+}
+
+func (s *Session) closeQuotaClient() {
+	if s.client != nil {
+		s.client.Close()
+		s.client = nil
+	}
+}
+
+// AddThrottle throttles the call, unless it already has a longer throttle.
+func (c *Call) AddThrottle(t bucket.Throttle) { c.throttle = bucket.Larger(c.throttle, t) }
+
+// AddTopicThrottle is AddThrottle for a topic rule, which loses a tie.
+func (c *Call) AddTopicThrottle(t bucket.Throttle) { c.throttle = bucket.Larger(t, c.throttle) }
+
+// Unthrottled runs f, whose charges do not throttle the call.
+func (c *Call) Unthrottled(f func()) {
+	before := c.throttle
+	f()
+	c.throttle = before
+}
+
+// CommitWait returns how long the call has waited for commits.
+func (c *Call) CommitWait() time.Duration { return c.committing }
+
+// HasGrant reports whether the call holds fetch quota.
+func (c *Call) HasGrant() bool { return c.granted }
+
+// Throttled is a response with a throttle_time_ms field.
+type Throttled interface{ SetThrottle(ms int32) }
+
+// announcesThrottle reports whether the response carries c.throttle. rskafka drops a response with a
+// throttle time and repeats the request, which would store one batch without end. If its request has
+// done its work, it is therefore only muted.
+func (c *Call) announcesThrottle() bool {
+	if !c.throttle.Muted() {
+		return false
+	}
+	return c.mustRepeat || c.activity.SoftwareName != "rskafka"
+}

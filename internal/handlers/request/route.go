@@ -1,0 +1,88 @@
+package request
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/codec"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+)
+
+// Route connects an API to its handler.
+type Route struct {
+	message.API
+	Advertised  int16 // lowest version that ApiVersions reports
+	InNamespace namespaceRule
+	Handle      func(c *Call, body []byte) (codec.Message, error)
+
+	requests prometheus.Counter
+	duration prometheus.Observer
+}
+
+// On creates a route. Requests that implement codec.Resetter are reused once the handler
+// returns, so the response must not share their slices.
+func On[Req, Resp any, P interface {
+	*Req
+	codec.Message
+}, Q interface {
+	*Resp
+	codec.Message
+}](key kafka.APIKey, method func(*Call, P) (Q, error)) Route {
+	api, known := message.Lookup(key)
+	if !known {
+		panic("handlers: " + key.String() + " is routed, but the codec does not know it")
+	}
+	var pool limit.FreeList[Req] // a request keeps the arrays of its partitions
+	handle := func(c *Call, body []byte) (codec.Message, error) {
+		if err := c.enterNamespace(); err != nil {
+			return nil, err
+		}
+		req := P(pool.Get())
+		defer func() {
+			if r, ok := any(req).(codec.Resetter); ok {
+				r.Reset()
+				pool.Put(req)
+			}
+		}()
+		if err := codec.Decode(body, c.Header.Version, api.IsFlexible(c.Header.Version), c.translate(req), c.DecodeBudget()); err != nil {
+			return nil, err
+		}
+		resp, err := method(c, req)
+		if err != nil || resp == nil {
+			return nil, err
+		}
+		return resp, nil
+	}
+	return Route{API: api, Advertised: api.Min, InNamespace: NamespaceRules[key], Handle: handle}
+}
+
+// AdvertisedFrom makes ApiVersions report a lower minimum version than is supported.
+func (r Route) AdvertisedFrom(version int16) Route {
+	r.Advertised = version
+	return r
+}
+
+func (r *Route) serves(version int16) bool { return r.Min <= version && version <= r.Max }
+
+// routes indexes the routing table.
+type routes struct {
+	InOrder []*Route
+	byKey   [128]*Route
+}
+
+func indexRoutes(table []Route) routes {
+	var all routes
+	for i := range table {
+		all.InOrder = append(all.InOrder, &table[i])
+		all.byKey[table[i].Key] = &table[i]
+	}
+	return all
+}
+
+func (all *routes) Find(key kafka.APIKey) *Route {
+	if key < 0 || int(key) >= len(all.byKey) {
+		return nil
+	}
+	return all.byKey[key]
+}
