@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"kaasd/internal/handlers/fetchsession"
+	"kaasd/internal/handlers/fetch/fetchsession"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/limit"
 )
