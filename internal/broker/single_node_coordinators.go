@@ -70,16 +70,23 @@ func (n singleNode) loadCoordinators(store *segment.Store) error {
 // runPostponed loads the coordinators once the disk has space, if the startup could not.
 func (n singleNode) runPostponed(ctx context.Context) error {
 	b := n.b
-	_, loaded := b.groups.At(0)
-	for !loaded && ctxtime.Sleep(ctx, time.Second) {
-		err := n.loadCoordinators(b.store.(*segment.Store))
-		if err != nil && !errors.Is(err, vfs.ErrFull) {
-			return err
-		}
-		if loaded = err == nil; loaded {
+	logged := ""
+	for b.coordinatorsWait() && ctxtime.Sleep(ctx, time.Second) {
+		// Clients already use the topics, so no error stops the broker.
+		switch err := n.loadCoordinators(b.store.(*segment.Store)); {
+		case err == nil:
 			b.log.Info("groups and transactions are available again")
+		case !errors.Is(err, vfs.ErrFull) && err.Error() != logged:
+			logged = err.Error()
+			b.log.Error("cannot recover groups and transactions; retrying", zap.Error(err))
 		}
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// coordinatorsWait reports whether an open single node has postponed its coordinators.
+func (b *Broker) coordinatorsWait() bool {
+	_, served := b.groups.At(0)
+	return !served && !b.cfg.Cluster.Enabled()
 }

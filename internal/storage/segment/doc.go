@@ -73,8 +73,8 @@
 // (wal_replay.go). Only then does wal.epoch move past the old runs. If one log fails, all of their files
 // stay for the next startup. boot.id and all.synced describe the crashed run until then too (endRecovery).
 //
-// A replay needs the space that the crash has taken from the segments. The spare file holds it, and each
-// startup frees that first. A log whose replay does not fit all the same is offline until it does.
+// A replay needs the space that the crash has taken from the segments. The spare file holds it, and
+// a recovery frees that first. A log whose replay does not fit all the same is offline until it does.
 //
 // After a crash, a block that the disk cannot read counts as one with a wrong checksum. In a segment, it is
 // reported as a loss unless the WAL replaces it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -104,7 +105,8 @@ func TestFailedFlushFailsASmallFileThatItMayHaveReached(t *testing.T) {
 	fsys := watchedFS{c, newFlushWatch()}
 	f, err := fsys.OpenWrite("/data/f")
 	must(t, err)
-	for cause, want := range map[error]error{errInjected: errFlushFailed, vfs.ErrFull: nil, vfs.ErrDescriptors: nil} {
+	denied := &fs.PathError{Op: "open", Path: "/data", Err: fs.ErrPermission}
+	for cause, want := range map[error]error{errInjected: errFlushFailed, denied: nil, vfs.ErrFull: nil, vfs.ErrDescriptors: nil} {
 		_, err = f.WriteAt([]byte("x"), 0)
 		must(t, err)
 		failCalls(c, "syncdir", cause)

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"sync"
@@ -63,7 +64,9 @@ func (w *flushWatch) sync(flush func() error) error {
 // isFailedFlush excludes the errors of a sync that concern only its own file.
 func isFailedFlush(err error) bool {
 	full := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-	return err != nil && !full && !transient(err) && !isNotExist(err)
+	pathErr, _ := errors.AsType[*fs.PathError](err)
+	unopened := pathErr != nil && pathErr.Op == "open" // SyncDir opens its directory first
+	return err != nil && !full && !unopened && !transient(err) && !isNotExist(err)
 }
 
 // overlap is the syncs that were running when another succeeded. One of them may have failed before that, and

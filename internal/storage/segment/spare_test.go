@@ -65,7 +65,44 @@ func TestOnlyTheMetadataGetsTheSpareSpace(t *testing.T) {
 	if _, err := openLog(t, s, alwaysConfig()).Append(batch(1, 0, "x"), noon); !errors.Is(err, vfs.ErrFull) {
 		t.Errorf("got %v for a topic, want %v", err, vfs.ErrFull)
 	}
-	commitAll(t, []*Log{metadata.(*Log)}, "deletes a topic")
+	for range 5 { // the other program goes on writing
+		c.Fill()
+		commitAll(t, []*Log{metadata.(*Log)}, strings.Repeat("x", vfs.BlockSize))
+	}
+}
+
+// Each start finds the disk full, and so does the metadata log after it.
+func TestRestartsKeepSpaceForTheMetadata(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	config := alwaysConfig()
+	config.Strict = true
+	for run, end := range []func(*Store){terminate, terminate, killIdle, terminate} {
+		s := openStore(t, alwaysOptions(c))
+		if run > 0 {
+			c.Fill()
+		}
+		metadata, err := s.Open(metadataLog, otherID, config)
+		must(t, err)
+		commitAll(t, []*Log{metadata.(*Log)}, strings.Repeat("x", vfs.BlockSize))
+		end(s)
+		c = c.AfterKill()
+		c.Fill()
+	}
+}
+
+func TestSpareFileComesOutOfTheReserve(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	o := alwaysOptions(c)
+	o.DiskReserve = 256 << 20
+	c.SetFree(1 << 20)
+	s := openStore(t, o)
+	for _, free := range []int64{100 << 20, 200 << 20} {
+		c.SetFree(free)
+		s.checkFiles()
+		if got, want := vfs.Exists(c, spareName), free > o.DiskReserve/2; got != want {
+			t.Errorf("with %d bytes free: got a spare file = %t, want %t", free, got, want)
+		}
+	}
 }
 
 func TestVanishedSpareFileIsCreatedAgain(t *testing.T) {
@@ -118,7 +155,7 @@ func TestInternalLogsGetScarceSpaceFirst(t *testing.T) {
 	commitAll(t, append(openTopicOf(t, s, limitedLedger(), "Orders", 50, alwaysConfig()), groups.(*Log)), "x")
 	killIdle(s)
 	c = c.AfterPowerCut(0)
-	must(t, vfs.WriteFile(c, spareName, make([]byte, 10*vfs.BlockSize)))
+	must(t, vfs.WriteFile(c, spareName, make([]byte, spareStep/spareMarginPart+10*vfs.BlockSize)))
 	c.Fill()
 	s = openStore(t, alwaysOptions(c))
 	groups, err = s.Open(groupLog, otherID, alwaysConfig())

@@ -37,9 +37,7 @@ func (s *Store) checkFiles() {
 	if err := s.groups.wal.CheckFiles(); err != nil {
 		s.log.Warn("another program has changed the write-ahead log; syncing all logs and creating it again", zap.Error(err))
 	}
-	if !vfs.Exists(s.o.FS, s.spare.name()) {
-		s.spare.free() // the next commit creates it again
-	}
+	s.spare.renew()
 }
 
 // restoreProperties writes meta.properties again if it is gone, because the next startup needs it.

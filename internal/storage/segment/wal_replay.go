@@ -23,9 +23,7 @@ func walDir(dataDir string) string { return path.Join(dataDir, wal.Dir) }
 // prepareWAL creates the WAL's directory, and notes in p which of its files count. The caller
 // then makes both durable.
 func (s *Store) prepareWAL(p *properties) error {
-	if p.hasWAL {
-		s.spare.free()
-	}
+	s.spare.limit = 2 * s.walSize()
 	if p.hasWAL && !s.clean {
 		var err error
 		if s.replay, err = wal.Read(s.o.FS, walDir(s.o.Dir), p.walEpoch); err != nil {
@@ -39,6 +37,7 @@ func (s *Store) prepareWAL(p *properties) error {
 				zap.String("evidence", s.replay.Damage))
 			p.markLost()
 		}
+		s.spare.freeForReplay()
 	} else {
 		p.walEpoch = p.epoch
 	}
@@ -60,25 +59,34 @@ func (s *Store) startWAL() {
 	if !s.props.Load().hasWAL {
 		return
 	}
-	size := min(s.o.WALBytes, s.o.MaxUnwrittenBytes) // its logs have up to that much in the page cache
-	if total, err := s.o.FS.Total(s.o.Dir); err == nil {
-		size = min(size, total/walVolumePart)
-	}
-	s.spare.limit = 2 * size
+	size := s.walSize()
 	if s.needsReplay() {
 		s.log.Warn("keeping the write-ahead log for the next start, because some partitions could not be recovered",
 			zap.Int64("bytes", s.replay.Bytes))
 		size -= s.replay.Bytes
 	} else {
 		s.dropReplayed()
-		_ = s.spare.hold(0) // for the metadata log; each commit tries again
 	}
+	s.spare.trim()
+	s.spare.renew()
 	if size <= 0 {
 		return
 	}
 	s.groups.wal = wal.NewWriter(wal.Options{
 		FS: s.o.FS, Dir: walDir(s.o.Dir), Epoch: s.epoch, MaxBytes: size, Allocate: s.disk.allocateWAL, Hold: s.spare.hold,
 	})
+}
+
+// walSize returns how large the WAL may get.
+func (s *Store) walSize() int64 {
+	if s.o.InMemory {
+		return 0
+	}
+	size := min(s.o.WALBytes, s.o.MaxUnwrittenBytes) // its logs have up to that much in the page cache
+	if total, err := s.o.FS.Total(s.o.Dir); err == nil {
+		size = min(size, total/walVolumePart)
+	}
+	return size
 }
 
 // needsReplay reports whether the WAL of an earlier run has the only durable copy of some batches.
