@@ -89,7 +89,7 @@ func (n *loadedNode) cutUnderLoad(round int) {
 	n.endTransfer(transfer, value)
 	n.writeIdempotently()
 	if n.isDurable() {
-		n.checkReportsNoLoss()
+		n.checkReportsNoLoss("events")
 	}
 }
 
