@@ -26,8 +26,11 @@ type peer struct {
 	readTime time.Duration   // simulated time to read each request
 }
 
-func (r *fixture) connect(l server.Listener) *peer {
-	remote := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 7), Port: 4711}
+func (r *fixture) connect(l server.Listener) *peer { return r.connectFromHost(l, "10.0.0.7") }
+
+// connectFromHost is like connect, for a client with the given IP address.
+func (r *fixture) connectFromHost(l server.Listener, host string) *peer {
+	remote := &net.TCPAddr{IP: net.ParseIP(host), Port: 4711}
 	session, err := r.Connect(server.Conn{ID: 1, Listener: l, Remote: remote, Local: remote})
 	if err != nil {
 		r.t.Fatal(err)

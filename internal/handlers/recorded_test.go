@@ -3,6 +3,8 @@ package handlers
 import (
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"sync"
@@ -19,7 +21,11 @@ type recording struct{ request, response []byte }
 
 // recordings loads the codec's recorded exchanges with Apache Kafka 4.4.0.
 var recordings = sync.OnceValues(func() (map[string]recording, error) {
-	f, err := os.Open("../codec/message/testdata/recorded.jsonl")
+	const path = "../codec/message/testdata/recorded.jsonl"
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) { // the test is in a subpackage
+		f, err = os.Open("../" + path)
+	}
 	if err != nil {
 		return nil, err
 	}
