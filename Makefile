@@ -29,7 +29,7 @@ build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) -tags nocluster ./cmd/kaasd demo
 version: ; @echo $(VERSION)
 # The slowest packages start first.
-test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers $(UNIT)
+test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers/fetch kaasd/internal/handlers $(UNIT)
 integration: ; $(GO) test $(QUICK) -timeout 30m kaasd/test/integration kaasd/internal/cli $(filter-out $(UNIT),$(PACKAGES))
 smoke:  build
 	scripts/install.sh smoke && scripts/clients/build.sh

@@ -19,8 +19,9 @@ slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$
 # The race detector crashes if two threads fire timers of one synctest bubble at once
 # (golang/go#78156), so every package that uses synctest runs on one thread. It still finds their
 # races, and test/integration runs the same code on several threads. Its only bubble is never raced.
+# Some tests get their bubbles from handlerstest.
 one_thread=$("$go" list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
-  awk '/testing\/synctest/ && $1 != "kaasd/test/integration" { print $1 }')
+  awk '/testing\/synctest|\/handlerstest/ && $1 != "kaasd/test/integration" { print $1 }')
 
 status=0
 # race PACKAGES FLAGS...

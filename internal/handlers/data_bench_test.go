@@ -1,4 +1,4 @@
-package handlers
+package handlers_test
 
 import (
 	"bytes"
@@ -7,22 +7,23 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
 
 // serve handles a request and discards the response. It restores the frame first,
 // because Produce writes offsets into it.
-func (p *peer) serve(request *server.Request, frame []byte) {
+func serve(p *Peer, request *server.Request, frame []byte) {
 	own := request.Frame
 	copy(own, frame)
 	defer func() { request.Frame = own }() // a Fetch drops it
-	a, err := p.session.Serve(p.ctx, request)
+	a, err := p.Session.Serve(p.Ctx, request)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	if _, err := a.Payload.WriteTo(io.Discard); err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	a.Payload.Release()
 }
@@ -32,16 +33,16 @@ func requestOf(frame []byte) *server.Request {
 }
 
 // dataFrames returns the Produce and Fetch requests to measure.
-func dataFrames(t testing.TB, r *fixture, p *peer, size int) map[string][]byte {
-	id := r.topic("orders", 1).ID
-	p.produce(13, "", id, sized(size))
-	in := fetchFrom("", id, 0, 0)
+func dataFrames(t testing.TB, r *Fixture, p *Peer, size int) map[string][]byte {
+	id := r.Topic("orders", 1).ID
+	p.Produce(13, "", id, Sized(size))
+	in := FetchFrom("", id, 0, 0)
 	in.MaxBytes = int32(size)
 	return map[string][]byte{
-		"produce v9":  p.frame(kafka.KeyProduce, 9, produceTo("orders", id, 0, 1, sized(size))),
-		"produce v13": p.frame(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(size))),
-		"fetch v12":   p.frame(kafka.KeyFetch, 12, fetchFrom("orders", id, 0, 0)),
-		"fetch v18":   p.frame(kafka.KeyFetch, 18, in),
+		"produce v9":  p.Frame(kafka.KeyProduce, 9, ProduceTo("orders", id, 0, 1, Sized(size))),
+		"produce v13": p.Frame(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(size))),
+		"fetch v12":   p.Frame(kafka.KeyFetch, 12, FetchFrom("orders", id, 0, 0)),
+		"fetch v18":   p.Frame(kafka.KeyFetch, 18, in),
 	}
 }
 
@@ -49,18 +50,18 @@ func dataFrames(t testing.TB, r *fixture, p *peer, size int) map[string][]byte {
 // regardless of the batch size.
 func TestAllocations(t *testing.T) {
 	most := 10.0
-	if raceEnabled { // sync.Pool drops items under the race detector
+	if RaceEnabled { // sync.Pool drops items under the race detector
 		most *= 1.5
 	}
 	for _, size := range []int{200, 1000} {
-		plain, charged := newFixture(t), newFixture(t, withKafkaModel)
-		plain.limit(1e12, 1e12)
-		charged.set(everyQuota())
-		for _, r := range []*fixture{plain, charged} {
-			p := r.connect(plainListener)
+		plain, charged := NewFixture(t), NewFixture(t, WithKafkaModel)
+		plain.Limit(1e12, 1e12)
+		charged.Set(everyQuota())
+		for _, r := range []*Fixture{plain, charged} {
+			p := r.Connect(PlainListener)
 			for name, frame := range dataFrames(t, r, p, size) {
 				request := requestOf(frame)
-				n := testing.AllocsPerRun(200, func() { p.serve(request, frame) })
+				n := testing.AllocsPerRun(200, func() { serve(p, request, frame) })
 				if n > most {
 					t.Errorf("%s of %d bytes: %v allocations, want at most %v", name, size, n, most)
 				}
@@ -71,43 +72,43 @@ func TestAllocations(t *testing.T) {
 
 func BenchmarkData(b *testing.B) {
 	for _, size := range []int{1 << 10, 64 << 10} {
-		benchData(b, newFixture(b), size, "")
-		r := newFixture(b, withKafkaModel)
-		r.set(everyQuota())
+		benchData(b, NewFixture(b), size, "")
+		r := NewFixture(b, WithKafkaModel)
+		r.Set(everyQuota())
 		benchData(b, r, size, "/charged")
 	}
 }
 
 // BenchmarkNamespace measures a member's requests for a topic of its own.
 func BenchmarkNamespace(b *testing.B) {
-	r, shop := newTenantFixture(b), team("shop", "shop")
+	r, shop := NewTenantFixture(b), Team("shop", "shop")
 	shop.Configs["namespace"] = "true"
-	r.commit(shop)
-	p, id := r.sessionOf("shop.app"), r.topic("shop.orders", 1).ID
-	p.produce(13, "", id, sized(200))
+	r.Commit(shop)
+	p, id := r.SessionOf("shop.app"), r.Topic("shop.orders", 1).ID
+	p.Produce(13, "", id, Sized(200))
 	run := func(name string, frame []byte) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			request := requestOf(frame)
 			for b.Loop() {
-				p.serve(request, frame)
+				serve(p, request, frame)
 			}
 		})
 	}
-	run("fetch v12", p.frame(kafka.KeyFetch, 12, fetchFrom("orders", id, 0, 0)))
-	run("fetch v18", p.frame(kafka.KeyFetch, 18, fetchFrom("", id, 0, 0)))
-	run("produce v9", p.frame(kafka.KeyProduce, 9, produceTo("orders", id, 0, 1, sized(200))))
+	run("fetch v12", p.Frame(kafka.KeyFetch, 12, FetchFrom("orders", id, 0, 0)))
+	run("fetch v18", p.Frame(kafka.KeyFetch, 18, FetchFrom("", id, 0, 0)))
+	run("produce v9", p.Frame(kafka.KeyProduce, 9, ProduceTo("orders", id, 0, 1, Sized(200))))
 }
 
-func benchData(b *testing.B, r *fixture, size int, suffix string) {
-	p := r.connect(plainListener)
+func benchData(b *testing.B, r *Fixture, size int, suffix string) {
+	p := r.Connect(PlainListener)
 	for name, frame := range dataFrames(b, r, p, size) {
 		b.Run(name+"/"+sizeName(size)+suffix, func(b *testing.B) {
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			request := requestOf(frame)
 			for b.Loop() {
-				p.serve(request, frame)
+				serve(p, request, frame)
 			}
 		})
 	}
@@ -115,7 +116,7 @@ func benchData(b *testing.B, r *fixture, size int, suffix string) {
 
 // everyQuota sets default quotas that are too high to throttle.
 func everyQuota() message.AlterClientQuotasEntry {
-	return entry("user client-id", kafka.ProducerByteRate, 1e15, kafka.ConsumerByteRate, 1e15, kafka.RequestPercentage, 1e9, kafka.ControllerMutationRate, 1e9)
+	return Entry("user client-id", kafka.ProducerByteRate, 1e15, kafka.ConsumerByteRate, 1e15, kafka.RequestPercentage, 1e9, kafka.ControllerMutationRate, 1e9)
 }
 
 func sizeName(n int) string {

@@ -1,21 +1,22 @@
-package handlers
+package handlers_test
 
 import (
 	"encoding/json"
 	"testing"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 )
 
 // TestEmptyAndNullFields checks how many elements a response has when a request
 // field is empty or null. The expectations were observed on Apache Kafka 4.4.0.
 func TestEmptyAndNullFields(t *testing.T) {
-	r := newFixture(t, withACLs)
-	r.topic("a", 1)
-	p := r.connectAs("admin")
-	createACLs(p, rule("User:x", kafka.OpRead, kafka.ResourceTopic, "a"))
-	alterScram(p, scramOps("u:1"))
+	r := NewFixture(t, WithACLs)
+	r.Topic("a", 1)
+	p := r.ConnectAs("admin")
+	CreateACLs(p, Rule("User:x", kafka.OpRead, kafka.ResourceTopic, "a"))
+	AlterScram(p, ScramOps("u:1"))
 	const commit = `{"GroupID":"g","GenerationIDOrMemberEpoch":-1,`
 	const anyACL = `{"ResourceTypeFilter":1,"PatternTypeFilter":1,"Operation":1,"PermissionType":1,`
 	const topic = `{"Resources":[{"ResourceType":2,"ResourceName":"a",`
@@ -59,7 +60,7 @@ func TestEmptyAndNullFields(t *testing.T) {
 		if err := json.Unmarshal([]byte(tt.request), req); err != nil {
 			t.Fatal(err)
 		}
-		lengths := arrayLengths(p.send(tt.key, tt.version, req).message, tt.path)
+		lengths := arrayLengths(p.Send(tt.key, tt.version, req).Message, tt.path)
 		if got := lengths[len(lengths)-1]; got != tt.want {
 			t.Errorf("%s %s: got %d %s, want %d", tt.key, tt.request, got, tt.path, tt.want)
 		}

@@ -1,4 +1,4 @@
-package handlers
+package handlers_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/test/soak"
 )
@@ -31,11 +32,11 @@ func TestFairness(t *testing.T) {
 				span = 3 * time.Second
 			}
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t)
-				id := r.topic("orders", 1).ID
-				fill(t, r, id, 1+int(c.request)/c.batch, c.batch)
-				r.limit(0, c.rate)
-				req := fetchFrom("", id, 0, 0)
+				r := NewFixture(t)
+				id := r.Topic("orders", 1).ID
+				Fill(t, r, id, 1+int(c.request)/c.batch, c.batch)
+				r.Limit(0, c.rate)
+				req := FetchFrom("", id, 0, 0)
 				req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = c.request, c.request
 				shares := consume(t, r, req, consumers, span)
 				least, most, sum := shares[0], shares[0], 0
@@ -55,20 +56,20 @@ func TestFairness(t *testing.T) {
 }
 
 // consume runs concurrent fetch loops for span and returns the bytes charged to each.
-func consume(t *testing.T, r *fixture, req *message.FetchRequest, clients int, span time.Duration) []int {
+func consume(t *testing.T, r *Fixture, req *message.FetchRequest, clients int, span time.Duration) []int {
 	t.Helper()
 	var running sync.WaitGroup
 	shares := make([]int, clients)
 	end := time.Now().Add(span)
 	for i := range shares {
 		running.Go(func() {
-			p := r.connect(plainListener)
+			p := r.Connect(PlainListener)
 			for time.Now().Before(end) {
-				got := p.send(kafka.KeyFetch, 13, req)
-				if len(got.message.(*message.FetchResponse).Responses) > 0 {
-					shares[i] += got.size
+				got := p.Send(kafka.KeyFetch, 13, req)
+				if len(got.Message.(*message.FetchResponse).Responses) > 0 {
+					shares[i] += got.Size
 				}
-				time.Sleep(got.muted() + 10*time.Microsecond) // a round trip
+				time.Sleep(got.Muted() + 10*time.Microsecond) // a round trip
 			}
 		})
 	}

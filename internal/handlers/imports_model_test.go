@@ -1,4 +1,4 @@
-package handlers
+package handlers_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage/vfs"
@@ -50,7 +51,7 @@ func TestMemberReadsWhatIsGrantedAndImported(t *testing.T) {
 						r.fileACLs = nil
 					}
 				}
-				r.stop()
+				r.Stop()
 			})
 		})
 	}
@@ -69,7 +70,7 @@ func newImportRun(t *testing.T, seed uint64, covered map[string]bool) *importRun
 		}
 	}
 	r.start(t)
-	r.commit(team("blue", "blue"))
+	r.Commit(Team("blue", "blue"))
 	r.createRed()
 	r.populateOutside("blue." + hidden)
 	r.populateOutside("ops.a" + hidden)
@@ -80,7 +81,7 @@ func newImportRun(t *testing.T, seed uint64, covered map[string]bool) *importRun
 }
 
 func (r *importRun) createRed() {
-	r.setKeys("@red.users=red0,red0.* @red.admins=red0 @red.prefix=inner. @red.namespace=true @red.self_service=true")
+	r.SetKeys("@red.users=red0,red0.* @red.admins=red0 @red.prefix=inner. @red.namespace=true @red.self_service=true")
 	r.importAnew()
 }
 
@@ -89,19 +90,19 @@ func (r *importRun) importAnew() {
 	for i, j := range r.rand.Perm(3)[:2+r.rand.IntN(2)] {
 		items = append(items, importNames[i]+"="+sharedTopics[j])
 		if own, exists := r.Metadata.Image().Topic("inner." + importNames[i]); exists {
-			r.commit(metadata.TopicDeleted{ID: own.ID})
+			r.Commit(metadata.TopicDeleted{ID: own.ID})
 		}
 	}
-	alterBroker(r.sessionOf("admin"), "", "@red.imports="+strings.Join(items, ",")) // a group may prevent it
+	AlterBroker(r.SessionOf("admin"), "", "@red.imports="+strings.Join(items, ",")) // a group may prevent it
 }
 
 func (r *importRun) toggleTopic(name string) {
 	if t, exists := r.Metadata.Image().Topic(name); exists {
-		r.commit(metadata.TopicDeleted{ID: t.ID})
+		r.Commit(metadata.TopicDeleted{ID: t.ID})
 		return
 	}
-	id := r.topic(name, 1).ID
-	r.sessionOf("admin").produce(9, name, id, batch(id.String()))
+	id := r.Topic(name, 1).ID
+	r.SessionOf("admin").Produce(9, name, id, Batch(id.String()))
 }
 
 func (r *importRun) randomRule() kafka.ACL {
@@ -134,13 +135,13 @@ func (r *importRun) change() {
 		r.Authorizer.(*auth.Standard).UseFile(auth.NewIndex(r.fileACLs))
 	case 5, 6:
 		if len(acls) > 0 {
-			r.toggleACL(choose(r.rand, acls...))
+			r.ToggleACL(choose(r.rand, acls...))
 		}
 	case 7:
 		r.replaceTenant(choose(r.rand, "red", "blue"))
 	default:
-		r.toggleACL(r.randomRule())
-		r.toggleACL(r.randomRule())
+		r.ToggleACL(r.randomRule())
+		r.ToggleACL(r.randomRule())
 	}
 }
 
@@ -148,12 +149,12 @@ func (r *importRun) change() {
 func (r *importRun) replaceTenant(name string) {
 	m := r.Metadata.Image()
 	if m.Tenants().Get(name) == nil {
-		r.commit(team(name, name))
+		r.Commit(Team(name, name))
 		return
 	}
 	edit := stored.Edit{Old: m.Tenants(), Next: m.Tenants().With(name, nil)}
 	cleanup := tenantplan.Removal{Edit: edit, Cleanup: tenantplan.CleanAccess}.AccessChanges(m)
-	r.commit(append(cleanup, metadata.TenantSet{Name: name})...)
+	r.Commit(append(cleanup, metadata.TenantSet{Name: name})...)
 	r.changed["deleted "+name] = true
 	if name != "red" {
 		return
@@ -161,7 +162,7 @@ func (r *importRun) replaceTenant(name string) {
 	r.createRed()
 	for _, topic := range sharedTopics {
 		if r.grants(r.Metadata.Image().ACLs(), "red0", kafka.OpRead, topic) {
-			r.t.Fatalf("the next tenant has a grant for %s", topic)
+			r.T.Fatalf("the next tenant has a grant for %s", topic)
 		}
 	}
 }
@@ -194,15 +195,15 @@ func (r *importRun) grants(acls []kafka.ACL, user string, op kafka.Operation, to
 
 // check tries each shared topic by name and by ID.
 func (r *importRun) check(user string) {
-	m, p := r.Metadata.Image(), r.sessionOf(user)
-	defer p.session.End()
+	m, p := r.Metadata.Image(), r.SessionOf(user)
+	defer p.Session.End()
 	acls, localOf := slices.Concat(m.ACLs(), r.fileACLs), map[string]string{}
 	for _, item := range stored.SplitList(r.red().Configs[stored.KeyImports]) {
 		parts := strings.Split(item, "=")
 		localOf[parts[len(parts)-1]] = parts[0]
 	}
 	listed := map[kafka.TopicID]string{}
-	for _, t := range p.send(kafka.KeyMetadata, 12, &message.MetadataRequest{}).message.(*message.MetadataResponse).Topics {
+	for _, t := range p.Send(kafka.KeyMetadata, 12, &message.MetadataRequest{}).Message.(*message.MetadataResponse).Topics {
 		listed[t.TopicID] = *t.Name
 	}
 	for _, full := range sharedTopics {
@@ -227,23 +228,23 @@ func (r *importRun) check(user string) {
 		}
 		got, want := map[string]string{}, map[string]string{}
 		if local != "" {
-			got["by name"], want["by name"] = p.readFirst(12, local, kafka.TopicID{}), byName
+			got["by name"], want["by name"] = readFirst(p, 12, local, kafka.TopicID{}), byName
 		}
 		if exists {
-			got["by ID"], want["by ID"] = p.readFirst(13, "", topic.ID), byID
+			got["by ID"], want["by ID"] = readFirst(p, 13, "", topic.ID), byID
 			got["listed"], want["listed"] = listed[topic.ID], listedAs
 		}
 		if !maps.Equal(got, want) {
-			r.t.Fatalf("%s and %s: got %v, want %v\nimports: %v\nrules: %v", user, full, got, want, localOf, acls)
+			r.T.Fatalf("%s and %s: got %v, want %v\nimports: %v\nrules: %v", user, full, got, want, localOf, acls)
 		}
 	}
 }
 
 // readFirst returns the values in the first partition of a topic, or the name of the error.
-func (p *peer) readFirst(version int16, name string, id kafka.TopicID) string {
-	got := p.fetchOne(version, fetchFrom(name, id, 0, 0))
+func readFirst(p *Peer, version int16, name string, id kafka.TopicID) string {
+	got := p.FetchOne(version, FetchFrom(name, id, 0, 0))
 	if got.ErrorCode != kafka.NoError {
 		return got.ErrorCode.String()
 	}
-	return strings.Join(values(p.t, got.Records.Bytes), ",")
+	return strings.Join(Values(p.T, got.Records.Bytes), ",")
 }

@@ -1,4 +1,4 @@
-package handlers
+package handlers_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
@@ -14,9 +15,9 @@ import (
 )
 
 func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
-	r := newTenantFixture(t)
-	p := r.sessionOf("admin")
-	wantStart(t, "create", alterBroker(p, "", "@a.users=a,kim"), "0 ")
+	r := NewTenantFixture(t)
+	p := r.SessionOf("admin")
+	WantStart(t, "create", AlterBroker(p, "", "@a.users=a,kim"), "0 ")
 	entry, err := tenantfile.ParseTenant("a", map[string]string{"users": "a,kim,lee"})
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +30,7 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 	}
 
 	err = store(func() error {
-		wantStart(t, "remove kim", alterBroker(p, "", "@a.users=a"), "0 ")
+		WantStart(t, "remove kim", AlterBroker(p, "", "@a.users=a"), "0 ")
 		return nil
 	})
 	if !errors.Is(err, tenantfile.ErrOutdated) {
@@ -38,11 +39,11 @@ func TestFileTenantsAreNotStoredOnAnOutdatedOrPartialCheck(t *testing.T) {
 	if err := store(func() error { return context.DeadlineExceeded }); err == nil {
 		t.Error("got no error, although a broker has not responded")
 	}
-	wantList(t, "users", r.Metadata.Image().Tenants().Get("a").Users, "a")
+	WantList(t, "users", r.Metadata.Image().Tenants().Get("a").Users, "a")
 	if err := store(func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	wantList(t, "users", r.Metadata.Image().Tenants().Get("a").Users, "a", "kim", "lee")
+	WantList(t, "users", r.Metadata.Image().Tenants().Get("a").Users, "a", "kim", "lee")
 }
 
 // Each line of a script is a step: an entry for the namespace a, a declared user, a command, or a check.
@@ -248,11 +249,11 @@ func (b *fileBroker) step(t *testing.T, line string) {
 		b.creators[rest] = "admin"
 		b.restoreTopics()
 	case "login":
-		alterScram(b.sessionOf("admin"), scramOps(rest+":1"))
+		AlterScram(b.SessionOf("admin"), ScramOps(rest+":1"))
 	case "public":
-		createACLs(b.sessionOf("admin"), rule("User:*", kafka.OpRead, kafka.ResourceTopic, rest))
+		CreateACLs(b.SessionOf("admin"), Rule("User:*", kafka.OpRead, kafka.ResourceTopic, rest))
 	case "set":
-		wantStart(t, line, alterBroker(b.sessionOf("admin"), "", rest), "0 ")
+		WantStart(t, line, AlterBroker(b.SessionOf("admin"), "", rest), "0 ")
 	case "want":
 		for pair := range strings.FieldsSeq(rest) {
 			if key, want, _ := strings.Cut(pair, "="); b.value("a", key) != want {

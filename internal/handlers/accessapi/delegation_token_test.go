@@ -1,24 +1,25 @@
-package handlers
+package accessapi_test
 
 import (
 	"slices"
 	"testing"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
 
 func TestMembersTokensEndWithItsLastCredential(t *testing.T) {
-	r := withShopAndBank(t, func(s *setup) {
-		s.credentials = `{"users":[{"username":"shop.file","authType":"tls","tlsCN":"x"}]}`
+	r := WithShopAndBank(t, func(s *Setup) {
+		s.Credentials = `{"users":[{"username":"shop.file","authType":"tls","tlsCN":"x"}]}`
 	})
-	operator, admin := r.sessionOf("admin"), r.sessionOf("shop")
+	operator, admin := r.SessionOf("admin"), r.SessionOf("shop")
 	all := []string{"bob", "shop.a", "shop.a", "shop.b", "shop.file"}
 	for _, user := range all {
-		alterScram(operator, scramOps(user+":1"))
-		createToken(r.sessionOf(user), "shop.a")
+		AlterScram(operator, ScramOps(user+":1"))
+		CreateToken(r.SessionOf(user), "shop.a")
 	}
 	owners := func() (names []string) {
 		for _, token := range r.Metadata.Image().DelegationTokens() {
@@ -27,13 +28,13 @@ func TestMembersTokensEndWithItsLastCredential(t *testing.T) {
 		slices.Sort(names)
 		return names
 	}
-	alterScram(operator, scramOps("-bob:1", "-shop.file:1"))
-	alterScram(admin, scramOps("-shop.a:1", "shop.a:2"))
-	alterScram(admin, scramOps("shop.a:1"))
-	alterScram(admin, scramOps("-shop.a:2"))
-	wantList(t, "while the members can log in", owners(), all...)
-	alterScram(admin, scramOps("-shop.a:1"))
-	wantList(t, "after the removal", owners(), "bob", "shop.b", "shop.file")
+	AlterScram(operator, ScramOps("-bob:1", "-shop.file:1"))
+	AlterScram(admin, ScramOps("-shop.a:1", "shop.a:2"))
+	AlterScram(admin, ScramOps("shop.a:1"))
+	AlterScram(admin, ScramOps("-shop.a:2"))
+	WantList(t, "while the members can log in", owners(), all...)
+	AlterScram(admin, ScramOps("-shop.a:1"))
+	WantList(t, "after the removal", owners(), "bob", "shop.b", "shop.file")
 }
 
 func TestTokenNeedsALoginThatIsValidAtItsCommit(t *testing.T) {
@@ -54,18 +55,30 @@ func TestTokenNeedsALoginThatIsValidAtItsCommit(t *testing.T) {
 		{"bob", removal("bob"), rejected},
 		{"bob", metadata.NewScramCredentialSet("bob", newPassword), 0},
 	} {
-		r := withShopAndBank(t)
-		operator := r.sessionOf("admin")
-		alterScram(operator, scramOps(c.user+":1"))
+		r := WithShopAndBank(t)
+		operator := r.SessionOf("admin")
+		AlterScram(operator, ScramOps(c.user+":1"))
 		// A token for another owner asks the authorizer, which gives the test its moment.
-		createACLs(operator, rule("User:"+c.user, kafka.OpCreateTokens, kafka.ResourceUser, "User:job"))
+		CreateACLs(operator, Rule("User:"+c.user, kafka.OpCreateTokens, kafka.ResourceUser, "User:job"))
 		credential, _ := r.Metadata.Image().Scram(c.user, kafka.ScramSHA256)
-		p := r.sessionOf(c.user, func(l *request.Login) { l.Scram = &credential })
-		r.duringNextRequest(func() { r.commit(c.change) })
+		p := r.SessionOf(c.user, func(l *request.Login) { l.Scram = &credential })
+		r.DuringNextRequest(func() { r.Commit(c.change) })
 		req := &message.CreateDelegationTokenRequest{OwnerPrincipalType: new("User"), OwnerPrincipalName: new("job")}
-		got := p.send(kafka.KeyCreateDelegationToken, 3, req).message.(*message.CreateDelegationTokenResponse).ErrorCode
+		got := p.Send(kafka.KeyCreateDelegationToken, 3, req).Message.(*message.CreateDelegationTokenResponse).ErrorCode
 		if got != c.want {
 			t.Errorf("%s after %T: got %s, want %s", c.user, c.change, got, c.want)
 		}
+	}
+}
+
+func TestMemberSeesNoTokenOfAnOutsider(t *testing.T) {
+	r := WithShopAndBank(t)
+	for _, owner := range []string{"admin", "bank.app", "shop"} {
+		WantList(t, "create", []kafka.Code{CreateToken(r.SessionOf(owner), "shop.app")}, 0)
+	}
+	var resp message.DescribeDelegationTokenResponse
+	r.SessionOf("shop.app").Get(kafka.KeyDescribeDelegationToken, 3, &message.DescribeDelegationTokenRequest{}, &resp)
+	if len(resp.Tokens) != 1 || resp.Tokens[0].PrincipalName != "shop" {
+		t.Errorf("got %+v, want only the token of shop", resp.Tokens)
 	}
 }

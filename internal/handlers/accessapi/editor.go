@@ -14,7 +14,7 @@ type editor struct {
 	add             func(...metadata.Change) error
 }
 
-// newEditor returns the client's editor for a draft. admin is the result of authorizeAdmin.
+// newEditor returns the client's editor for a draft. admin is the result of AuthorizeAdmin.
 func newEditor(c *request.Call, d *metadata.Draft, admin *stored.Tenant) (*editor, error) {
 	if admin == nil {
 		return &editor{Image: &d.Image, add: d.Add}, nil
@@ -26,7 +26,7 @@ func newEditor(c *request.Call, d *metadata.Draft, admin *stored.Tenant) (*edito
 	return &editor{Image: &d.Image, tenant: t, add: d.For(t).Add}, nil
 }
 
-// editEach is updateEach with an editor.
+// editEach is UpdateEach with an editor.
 func editEach(c *request.Call, errs []error, admin *stored.Tenant, plan func(e *editor, i int) error) {
 	var (
 		draft  *metadata.Draft

@@ -1,9 +1,9 @@
-package handlers
+package configapi_test
 
 import (
 	"fmt"
 	"slices"
-	"strings"
+	"strconv"
 	"testing"
 	"time"
 
@@ -11,84 +11,59 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
 )
-
-// operation parses "k=v" (set), "-k" (delete), "k+=v" (append), "k-=v" (subtract) or "k"
-// (set to null).
-func operation(s string) message.IncrementalAlterConfigsConfig {
-	if name, ok := strings.CutPrefix(s, "-"); ok {
-		return message.IncrementalAlterConfigsConfig{Name: name, ConfigOperation: configDelete}
-	}
-	for sign, op := range map[string]int8{"+=": configAppend, "-=": configSubtract} {
-		if name, value, ok := strings.Cut(s, sign); ok {
-			return message.IncrementalAlterConfigsConfig{Name: name, ConfigOperation: op, Value: &value}
-		}
-	}
-	name, value, ok := strings.Cut(s, "=")
-	if !ok {
-		return message.IncrementalAlterConfigsConfig{Name: name}
-	}
-	return message.IncrementalAlterConfigsConfig{Name: name, Value: &value}
-}
-
-// configOps builds the operations on one resource.
-func configOps(kind int8, name string, ops ...string) message.IncrementalAlterConfigsResource {
-	r := message.IncrementalAlterConfigsResource{ResourceType: kind, ResourceName: name}
-	for _, op := range ops {
-		r.Configs = append(r.Configs, operation(op))
-	}
-	return r
-}
 
 func TestIncrementalAlterConfigs(t *testing.T) {
 	type resources = []message.IncrementalAlterConfigsResource
 	for _, c := range []struct {
 		name    string
-		setup   func(*setup)
+		setup   func(*Setup)
 		request resources
 		want    []string // code per entry
 		after   string   // overrides of topic a, then of broker 1, then of all
 	}{
-		{"set", nil, resources{configOps(2, "a", "segment.ms= 7 ")}, []string{"0"}, "map[retention.ms:1000 segment.ms:7] map[] map[]"},
-		{"delete", nil, resources{configOps(2, "a", "-retention.ms")}, []string{"0"}, "map[] map[] map[]"},
-		{"delete unset and unknown keys", nil, resources{configOps(2, "a", "-segment.ms", "-bogus")}, []string{"0"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown key", nil, resources{configOps(2, "a", "segment.ms=7", "bogus=1")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"bad value", nil, resources{configOps(2, "a", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"no value", nil, resources{configOps(2, "a", "retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
-		{"key twice", nil, resources{configOps(2, "a", "retention.ms=5", "-retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
-		{"resource twice", nil, resources{configOps(2, "a", "retention.ms=5"), configOps(2, "a", "segment.ms=5")}, []string{"42", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"append to a non-list", nil, resources{configOps(2, "a", "retention.ms+=5")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"append to the default", nil, resources{configOps(2, "a", "cleanup.policy+=delete")}, []string{"0"}, "map[cleanup.policy:delete retention.ms:1000] map[] map[]"},
-		{"append compact", nil, resources{configOps(2, "a", "cleanup.policy+=compact")}, []string{"0"}, "map[cleanup.policy:delete,compact retention.ms:1000] map[] map[]"},
-		{"subtract everything", nil, resources{configOps(2, "a", "cleanup.policy-=delete")}, []string{"0"}, "map[cleanup.policy: retention.ms:1000] map[] map[]"},
-		{"unknown topic", nil, resources{configOps(2, "x", "retention.ms=5"), configOps(2, "a", "retention.ms=5")}, []string{"3", "0"}, "map[retention.ms:5] map[] map[]"},
-		{"unknown topic, bad value", nil, resources{configOps(2, "x", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown topic, delete", nil, resources{configOps(2, "x", "-retention.ms")}, []string{"3"}, "map[retention.ms:1000] map[] map[]"},
-		{"other types", nil, resources{configOps(0, "a", "a=1"), configOps(1, "a", "a=1"), configOps(8, "1", "a=1"), configOps(16, "m", "a=1"), configOps(32, "g", "a=1"), configOps(99, "z", "a=1")},
+		{"set", nil, resources{ConfigOps(2, "a", "segment.ms= 7 ")}, []string{"0"}, "map[retention.ms:1000 segment.ms:7] map[] map[]"},
+		{"delete", nil, resources{ConfigOps(2, "a", "-retention.ms")}, []string{"0"}, "map[] map[] map[]"},
+		{"delete unset and unknown keys", nil, resources{ConfigOps(2, "a", "-segment.ms", "-bogus")}, []string{"0"}, "map[retention.ms:1000] map[] map[]"},
+		{"unknown key", nil, resources{ConfigOps(2, "a", "segment.ms=7", "bogus=1")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"bad value", nil, resources{ConfigOps(2, "a", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"no value", nil, resources{ConfigOps(2, "a", "retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
+		{"key twice", nil, resources{ConfigOps(2, "a", "retention.ms=5", "-retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
+		{"resource twice", nil, resources{ConfigOps(2, "a", "retention.ms=5"), ConfigOps(2, "a", "segment.ms=5")}, []string{"42", "42"}, "map[retention.ms:1000] map[] map[]"},
+		{"append to a non-list", nil, resources{ConfigOps(2, "a", "retention.ms+=5")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"append to the default", nil, resources{ConfigOps(2, "a", "cleanup.policy+=delete")}, []string{"0"}, "map[cleanup.policy:delete retention.ms:1000] map[] map[]"},
+		{"append compact", nil, resources{ConfigOps(2, "a", "cleanup.policy+=compact")}, []string{"0"}, "map[cleanup.policy:delete,compact retention.ms:1000] map[] map[]"},
+		{"subtract everything", nil, resources{ConfigOps(2, "a", "cleanup.policy-=delete")}, []string{"0"}, "map[cleanup.policy: retention.ms:1000] map[] map[]"},
+		{"unknown topic", nil, resources{ConfigOps(2, "x", "retention.ms=5"), ConfigOps(2, "a", "retention.ms=5")}, []string{"3", "0"}, "map[retention.ms:5] map[] map[]"},
+		{"unknown topic, bad value", nil, resources{ConfigOps(2, "x", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"unknown topic, delete", nil, resources{ConfigOps(2, "x", "-retention.ms")}, []string{"3"}, "map[retention.ms:1000] map[] map[]"},
+		{"other types", nil, resources{ConfigOps(0, "a", "a=1"), ConfigOps(1, "a", "a=1"), ConfigOps(8, "1", "a=1"), ConfigOps(16, "m", "a=1"), ConfigOps(32, "g", "a=1"), ConfigOps(99, "z", "a=1")},
 			[]string{"42", "42", "42", "42", "40", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"broker", nil, resources{configOps(4, "1", "log.retention.ms=9"), configOps(4, "", "message.max.bytes=8")}, []string{"0", "0"}, "map[retention.ms:1000] map[log.retention.ms:9] map[message.max.bytes:8]"},
-		{"invalid broker requests", nil, resources{configOps(4, "99", "log.retention.ms=9"), configOps(4, "abc", "log.retention.ms=9"), configOps(4, "1", "node.id=2"), configOps(4, "", "log.segment.bytes=abc")},
+		{"broker", nil, resources{ConfigOps(4, "1", "log.retention.ms=9"), ConfigOps(4, "", "message.max.bytes=8")}, []string{"0", "0"}, "map[retention.ms:1000] map[log.retention.ms:9] map[message.max.bytes:8]"},
+		{"invalid broker requests", nil, resources{ConfigOps(4, "99", "log.retention.ms=9"), ConfigOps(4, "abc", "log.retention.ms=9"), ConfigOps(4, "1", "node.id=2"), ConfigOps(4, "", "log.segment.bytes=abc")},
 			[]string{"42", "42", "42", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown broker property", nil, resources{configOps(4, "1", "bogus=2")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"broker without limit", nil, resources{configOps(4, "1", "log.retention.ms=-5")}, []string{"0"}, "map[retention.ms:1000] map[log.retention.ms:-5] map[]"},
-		{"not allowed", withAuthorizer("ALTER_CONFIGS TOPIC:a"), resources{configOps(2, "a", "retention.ms=5"), configOps(2, "b", "retention.ms=5"), configOps(4, "1", "log.retention.ms=9")},
+		{"unknown broker property", nil, resources{ConfigOps(4, "1", "bogus=2")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"broker without limit", nil, resources{ConfigOps(4, "1", "log.retention.ms=-5")}, []string{"0"}, "map[retention.ms:1000] map[log.retention.ms:-5] map[]"},
+		{"not allowed", WithAuthorizer("ALTER_CONFIGS TOPIC:a"), resources{ConfigOps(2, "a", "retention.ms=5"), ConfigOps(2, "b", "retention.ms=5"), ConfigOps(4, "1", "log.retention.ms=9")},
 			[]string{"0", "29", "31"}, "map[retention.ms:5] map[] map[]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, func(s *setup) {
+			r := NewFixture(t, func(s *Setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
 			})
-			r.topic("a", 1, "retention.ms", "1000")
-			r.topic("b", 1)
+			r.Topic("a", 1, "retention.ms", "1000")
+			r.Topic("b", 1)
 			before := r.Metadata.Image()
 			for _, validate := range []bool{true, false} {
 				var resp message.IncrementalAlterConfigsResponse
-				r.connect(plainListener).get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: c.request, ValidateOnly: validate}, &resp)
+				r.Connect(PlainListener).Get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: c.request, ValidateOnly: validate}, &resp)
 				var got []string
 				for i, result := range resp.Responses {
 					got = append(got, fmt.Sprint(int16(result.ErrorCode)))
@@ -116,7 +91,7 @@ func TestAlterConfigsReplaces(t *testing.T) {
 	set := func(kind int8, name string, configs ...string) message.AlterConfigsResource {
 		r := message.AlterConfigsResource{ResourceType: kind, ResourceName: name}
 		for _, c := range configs {
-			op := operation(c)
+			op := Operation(c)
 			r.Configs = append(r.Configs, message.AlterConfigsConfig{Name: op.Name, Value: op.Value})
 		}
 		return r
@@ -137,15 +112,15 @@ func TestAlterConfigsReplaces(t *testing.T) {
 	} {
 		for version := range int16(3) {
 			t.Run(fmt.Sprintf("%s, version %d", c.name, version), func(t *testing.T) {
-				r := newFixture(t)
-				r.topic("a", 1, "retention.ms", "1000")
+				r := NewFixture(t)
+				r.Topic("a", 1, "retention.ms", "1000")
 				if _, err := r.Metadata.Commit(t.Context(), metadata.BrokerConfigsSet{Broker: "1", Configs: map[string]string{"log.retention.ms": "9"}}); err != nil {
 					t.Fatal(err)
 				}
 				var resp message.AlterConfigsResponse
-				r.connect(plainListener).get(kafka.KeyAlterConfigs, version, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{c.request}}, &resp)
+				r.Connect(PlainListener).Get(kafka.KeyAlterConfigs, version, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{c.request}}, &resp)
 				if got := resp.Responses[0].ErrorCode; got != c.code {
-					t.Errorf("got %d, want %d: %s", got, c.code, deref(resp.Responses[0].ErrorMessage))
+					t.Errorf("got %d, want %d: %s", got, c.code, Deref(resp.Responses[0].ErrorMessage))
 				}
 				m := r.Metadata.Image()
 				topic, _ := m.Topic("a")
@@ -158,20 +133,20 @@ func TestAlterConfigsReplaces(t *testing.T) {
 }
 
 func TestConfigsApplyBeforeResponse(t *testing.T) {
-	r := newFixture(t)
-	r.topic("a", 1)
-	c := r.connect(plainListener)
+	r := NewFixture(t)
+	r.Topic("a", 1)
+	c := r.Connect(PlainListener)
 	settings := func() metadata.TopicSettings {
 		topic, _ := r.Metadata.Image().Topic("a")
 		return topic.Settings
 	}
-	c.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-		configOps(4, "", "message.max.bytes=500", "log.roll.ms=60000")}}, &message.IncrementalAlterConfigsResponse{})
+	c.Get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
+		ConfigOps(4, "", "message.max.bytes=500", "log.roll.ms=60000")}}, &message.IncrementalAlterConfigsResponse{})
 	if got := settings(); got.MaxMessageBytes != 500 || got.Log.SegmentAge != time.Minute {
 		t.Errorf("got %+v", got)
 	}
-	c.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-		configOps(2, "a", "max.message.bytes=600")}}, &message.IncrementalAlterConfigsResponse{})
+	c.Get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
+		ConfigOps(2, "a", "max.message.bytes=600")}}, &message.IncrementalAlterConfigsResponse{})
 	if got := settings(); got.MaxMessageBytes != 600 {
 		t.Errorf("got %+v", got)
 	}
@@ -181,7 +156,7 @@ func TestDescribeConfigs(t *testing.T) {
 	type resource = message.DescribeConfigsResource
 	for _, c := range []struct {
 		name    string
-		setup   func(*setup)
+		setup   func(*Setup)
 		request []resource
 		want    []string // code, then name=value(source,type)
 	}{
@@ -196,28 +171,28 @@ func TestDescribeConfigs(t *testing.T) {
 			[]string{"0 log.retention.ms=9(2,5) message.max.bytes=8(3,3) node.id=1(4,3,fixed) num.partitions=1(5,3,fixed)"}},
 		{"all brokers", nil, []resource{{ResourceType: 4, ResourceName: ""}}, []string{"0 message.max.bytes=8(3,3)"}},
 		{"no such broker", nil, []resource{{ResourceType: 4, ResourceName: "99"}, {ResourceType: 4, ResourceName: "abc"}}, []string{"42", "42"}},
-		{"not allowed", withAuthorizer("DESCRIBE_CONFIGS TOPIC:a"), []resource{{ResourceType: 2, ResourceName: "a", ConfigurationKeys: []string{"retention.ms"}}, {ResourceType: 2, ResourceName: "x"}, {ResourceType: 4, ResourceName: "1"}},
+		{"not allowed", WithAuthorizer("DESCRIBE_CONFIGS TOPIC:a"), []resource{{ResourceType: 2, ResourceName: "a", ConfigurationKeys: []string{"retention.ms"}}, {ResourceType: 2, ResourceName: "x"}, {ResourceType: 4, ResourceName: "1"}},
 			[]string{"0 retention.ms=1000(1,5)", "29", "31"}},
 		{"nothing", nil, []resource{}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, func(s *setup) {
+			r := NewFixture(t, func(s *Setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
 			})
-			r.topic("a", 1, "retention.ms", "1000")
+			r.Topic("a", 1, "retention.ms", "1000")
 			if _, err := r.Metadata.Commit(t.Context(), metadata.BrokerConfigsSet{Broker: "1", Configs: map[string]string{"log.retention.ms": "9"}},
 				metadata.BrokerConfigsSet{Configs: map[string]string{"message.max.bytes": "8"}}); err != nil {
 				t.Fatal(err)
 			}
 			var resp message.DescribeConfigsResponse
-			r.connect(plainListener).get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: c.request}, &resp)
+			r.Connect(PlainListener).Get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: c.request}, &resp)
 			var got []string
 			for _, result := range resp.Results {
-				got = append(got, describeLine(result))
-				if result.ErrorCode == 0 && deref(result.ErrorMessage) != "" {
-					t.Errorf("a success has the message %q", deref(result.ErrorMessage))
+				got = append(got, DescribeLine(result))
+				if result.ErrorCode == 0 && Deref(result.ErrorMessage) != "" {
+					t.Errorf("a success has the message %q", Deref(result.ErrorMessage))
 				}
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {
@@ -227,25 +202,13 @@ func TestDescribeConfigs(t *testing.T) {
 	}
 }
 
-func describeLine(r message.DescribeConfigsResponseResult) string {
-	line := fmt.Sprint(int16(r.ErrorCode))
-	for _, c := range r.Configs {
-		fixed := ""
-		if c.ReadOnly {
-			fixed = ",fixed"
-		}
-		line += fmt.Sprintf(" %s=%s(%d,%d%s)", c.Name, deref(c.Value), c.ConfigSource, c.ConfigType, fixed)
-	}
-	return line
-}
-
 func TestDescribeConfigsInFull(t *testing.T) {
-	r := newFixture(t)
-	r.topic("a", 1, "compression.type", "zstd")
-	c := r.connect(plainListener)
+	r := NewFixture(t)
+	r.Topic("a", 1, "compression.type", "zstd")
+	c := r.Connect(PlainListener)
 	for version := int16(1); version <= 4; version++ {
 		var resp message.DescribeConfigsResponse
-		c.get(kafka.KeyDescribeConfigs, version, &message.DescribeConfigsRequest{
+		c.Get(kafka.KeyDescribeConfigs, version, &message.DescribeConfigsRequest{
 			Resources: []message.DescribeConfigsResource{{ResourceType: 2, ResourceName: "a"}}, IncludeSynonyms: true, IncludeDocumentation: true}, &resp)
 		configs := resp.Results[0].Configs
 		if len(configs) != len(metadata.TopicProperties)-1 { // internal.segment.bytes is hidden
@@ -261,7 +224,7 @@ func TestDescribeConfigsInFull(t *testing.T) {
 		}
 	}
 	var broker message.DescribeConfigsResponse
-	c.get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: 4, ResourceName: "1", ConfigurationKeys: []string{"log.retention.ms"}}}, IncludeSynonyms: true}, &broker)
+	c.Get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: 4, ResourceName: "1", ConfigurationKeys: []string{"log.retention.ms"}}}, IncludeSynonyms: true}, &broker)
 	want := message.DescribeConfigsResponseConfig{Name: "log.retention.ms", ConfigSource: 5, ConfigType: 5, Synonyms: []message.DescribeConfigsResponseSynonym{}}
 	if diff := cmp.Diff(want, broker.Results[0].Configs[0]); diff != "" {
 		t.Error(diff)
@@ -270,43 +233,43 @@ func TestDescribeConfigsInFull(t *testing.T) {
 
 func TestRecreatedTopicHasNoConfigs(t *testing.T) {
 	fs := vfs.Memory()
-	overrides := func(r *fixture) map[string]string {
+	overrides := func(r *Fixture) map[string]string {
 		topic, ok := r.Metadata.Image().Topic("a")
 		if !ok {
 			t.Fatal("the topic does not exist")
 		}
 		return topic.Configs
 	}
-	r := newFixture(t, onDisk(fs))
-	first := r.topic("a", 1, "retention.ms", "1000")
-	r.commit(metadata.TopicConfigsSet{ID: first.ID, Configs: map[string]string{"retention.ms": "2000", "segment.ms": "7"}})
-	r.stop()
-	r = newFixture(t, onDisk(fs))
+	r := NewFixture(t, OnDisk(fs))
+	first := r.Topic("a", 1, "retention.ms", "1000")
+	r.Commit(metadata.TopicConfigsSet{ID: first.ID, Configs: map[string]string{"retention.ms": "2000", "segment.ms": "7"}})
+	r.Stop()
+	r = NewFixture(t, OnDisk(fs))
 	if got := overrides(r); len(got) != 2 {
 		t.Errorf("after a restart: %v", got)
 	}
-	r.commit(metadata.TopicDeleted{ID: first.ID})
-	r.stop()
-	r = newFixture(t, onDisk(fs))
-	r.topic("a", 1)
+	r.Commit(metadata.TopicDeleted{ID: first.ID})
+	r.Stop()
+	r = NewFixture(t, OnDisk(fs))
+	r.Topic("a", 1)
 	if got := overrides(r); len(got) != 0 {
 		t.Errorf("recreated topic has configs %v", got)
 	}
-	r.stop()
-	if got := overrides(newFixture(t, onDisk(fs))); len(got) != 0 {
+	r.Stop()
+	if got := overrides(NewFixture(t, OnDisk(fs))); len(got) != 0 {
 		t.Errorf("recreated topic has configs %v after a restart", got)
 	}
 }
 
 func TestLogLevel(t *testing.T) {
-	r := newFixture(t)
+	r := NewFixture(t)
 	level := zap.NewAtomicLevelAt(zap.InfoLevel)
 	r.LogLevel = &level
-	p := r.connect(plainListener)
+	p := r.Connect(PlainListener)
 	alter := func(validateOnly bool, name string, ops ...string) kafka.Code {
 		resp := new(message.IncrementalAlterConfigsResponse)
-		p.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{
-			Resources: []message.IncrementalAlterConfigsResource{configOps(configBrokerLogger, name, ops...)}, ValidateOnly: validateOnly}, resp)
+		p.Get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{
+			Resources: []message.IncrementalAlterConfigsResource{ConfigOps(ConfigBrokerLogger, name, ops...)}, ValidateOnly: validateOnly}, resp)
 		return resp.Responses[0].ErrorCode
 	}
 	for _, c := range []struct {
@@ -331,13 +294,61 @@ func TestLogLevel(t *testing.T) {
 		}
 	}
 	resp := new(message.DescribeConfigsResponse)
-	p.get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: configBrokerLogger, ResourceName: "1"}}}, resp)
+	p.Get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: ConfigBrokerLogger, ResourceName: "1"}}}, resp)
 	want := []message.DescribeConfigsResponseConfig{{Name: "root", Value: new("WARN"), ConfigSource: 6, ConfigType: 2, Synonyms: []message.DescribeConfigsResponseSynonym{}}}
 	if diff := cmp.Diff(want, resp.Results[0].Configs); diff != "" {
 		t.Error(diff)
 	}
-	r.Authorizer = allowList{}
+	r.Authorizer = AllowList{}
 	if got := alter(false, "1", "root=DEBUG"); got != kafka.ClusterAuthorizationFailed || level.Level() != zap.WarnLevel {
 		t.Errorf("without permission: got %v and level %s", got, level)
 	}
+}
+
+func TestListConfigResources(t *testing.T) {
+	r := NewFixture(t)
+	r.Topic("b", 1)
+	r.Topic("a", 1)
+	p := r.Connect(PlainListener)
+	list := func(version int16, kinds ...int8) (all []string) {
+		resp := new(message.ListConfigResourcesResponse)
+		p.Get(kafka.KeyListConfigResources, version, &message.ListConfigResourcesRequest{ResourceTypes: kinds}, resp)
+		for _, found := range resp.ConfigResources {
+			all = append(all, fmt.Sprint(found.ResourceType, found.ResourceName))
+		}
+		return all
+	}
+	for _, c := range []struct {
+		name      string
+		got, want []string
+	}{
+		{"all", list(1), []string{"81", "41", "2a", "2b"}},
+		{"topics", list(1, ConfigTopic), []string{"2a", "2b"}},
+		{"the broker", list(1, ConfigBroker, ConfigGroup, ConfigClientMetrics), []string{"41"}},
+		{"version 0", list(0), nil},
+	} {
+		if diff := cmp.Diff(c.want, c.got); diff != "" {
+			t.Errorf("%s: %s", c.name, diff)
+		}
+	}
+}
+
+func TestGroupConfigsCountForTheirFirstWriter(t *testing.T) {
+	const groupResource, name = 32, "consumer.session.timeout.ms"
+	r := NewFixture(t, WithPools(tenant.Amounts{}))
+	size := metadata.GroupConfigBytes("10", map[string]string{name: "50000"})
+	r.Tenants.SetBudget(tenant.GroupConfigs, tenant.Budget{Size: 21 * size})
+	set := func(clientID, value string, from, to int) {
+		req := &message.IncrementalAlterConfigsRequest{}
+		for group := from; group < to; group++ {
+			req.Resources = append(req.Resources, ConfigOps(groupResource, strconv.Itoa(group), name+"="+value))
+		}
+		r.ConnectWithID(clientID).Send(kafka.KeyIncrementalAlterConfigs, 1, req)
+	}
+	set("b", "50000", 10, 11)
+	set("a", "50001", 10, 11)
+	r.ExpectHeld(tenant.GroupConfigs, 0, size)
+	set("a", "50000", 20, 40)
+	set("b", "50000", 11, 12)
+	r.ExpectHeld(tenant.GroupConfigs, 18*size, 2*size)
 }

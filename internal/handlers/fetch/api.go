@@ -12,24 +12,24 @@ import (
 // API serves Fetch and ShareFetch.
 type API struct {
 	broker    *request.Broker
-	Sessions  *fetchsession.Cache
-	Slots     limit.Semaphore // separate, so that fetches do not queue behind admin requests
-	TurnCount atomic.Int64    // see maxBrokerTurns
+	sessions  *fetchsession.Cache
+	slots     limit.Semaphore // separate, so that fetches do not queue behind admin requests
+	turnCount atomic.Int64    // see maxBrokerTurns
 }
 
 // New returns the handlers.
 func New(b *request.Broker) *API {
-	return &API{broker: b, Sessions: fetchsession.NewCache(b.Tenants, b.FetchSessionMemory), Slots: limit.NewCPUSemaphore()}
+	return &API{broker: b, sessions: fetchsession.NewCache(b.Tenants, b.FetchSessionMemory), slots: limit.NewCPUSemaphore()}
 }
 
-func (api *API) turnsOf(c *request.Call) *FetchTurns {
-	t := c.State[FetchTurns]()
-	t.InBroker = &api.TurnCount
+func (api *API) turnsOf(c *request.Call) *fetchTurns {
+	t := c.State[fetchTurns]()
+	t.inBroker = &api.turnCount
 	return t
 }
 
 // ExpireSessions ends abandoned fetch sessions until ctx is canceled.
 func (api *API) ExpireSessions(ctx context.Context) error {
-	api.Sessions.Run(ctx)
+	api.sessions.Run(ctx)
 	return nil
 }

@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/handlers/fetch/fetchsession"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage/vfs"
@@ -21,16 +22,16 @@ import (
 // From v16, a fenced fetch returns the current leader, epoch and address (KIP-951).
 func TestFencedFetchReturnsLeader(t *testing.T) {
 	fs := vfs.Memory()
-	newFixture(t, onDisk(fs)).stop()
-	r := newFixture(t, onDisk(fs))
+	NewFixture(t, OnDisk(fs)).Stop()
+	r := NewFixture(t, OnDisk(fs))
 	r.Cluster = r.Cluster.(*cluster.SingleNode).WithRack("a")
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
 	for _, version := range []int16{12, 15, 16, 18} {
-		req := fetchFrom("orders", id, 0, 0)
-		req.Topics[0].Partitions[0].CurrentLeaderEpoch = r.epochOf(t, "orders") - 1
+		req := FetchFrom("orders", id, 0, 0)
+		req.Topics[0].Partitions[0].CurrentLeaderEpoch = epochOf(r, t, "orders") - 1
 		resp := new(message.FetchResponse)
-		p.get(kafka.KeyFetch, version, req, resp)
+		p.Get(kafka.KeyFetch, version, req, resp)
 		leader, endpoints := resp.Responses[0].Partitions[0].CurrentLeader, resp.NodeEndpoints
 		if version < 16 {
 			if leader != nil || endpoints != nil {
@@ -38,7 +39,7 @@ func TestFencedFetchReturnsLeader(t *testing.T) {
 			}
 			continue
 		}
-		if leader == nil || *leader != (message.LeaderIDAndEpoch{LeaderID: 1, LeaderEpoch: r.epochOf(t, "orders")}) {
+		if leader == nil || *leader != (message.LeaderIDAndEpoch{LeaderID: 1, LeaderEpoch: epochOf(r, t, "orders")}) {
 			t.Errorf("v%d: leader %+v", version, leader)
 		}
 		if diff := cmp.Diff([]message.NodeEndpoint{{NodeID: 1, Host: "inside", Port: 9092, Rack: new("a")}}, endpoints); diff != "" {
@@ -49,36 +50,36 @@ func TestFencedFetchReturnsLeader(t *testing.T) {
 
 func TestFetchCodes(t *testing.T) {
 	fs := vfs.Memory()
-	newFixture(t, onDisk(fs)).stop() // the next start has epoch 1
-	r := newFixture(t, onDisk(fs))
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
-	p.produce(13, "", id, batch("a"))
+	NewFixture(t, OnDisk(fs)).Stop() // the next start has epoch 1
+	r := NewFixture(t, OnDisk(fs))
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
+	p.Produce(13, "", id, Batch("a"))
 	epoch := func(req *message.FetchRequest, epoch int32) *message.FetchRequest {
 		req.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch
 		return req
 	}
-	now := r.epochOf(t, "orders")
+	now := epochOf(r, t, "orders")
 	for _, tt := range []struct {
 		name    string
 		version int16
 		req     *message.FetchRequest
 		want    kafka.Code
 	}{
-		{"unknown topic", 12, fetchFrom("other", id, 0, 0), kafka.UnknownTopicOrPartition},
-		{"unknown partition", 12, fetchFrom("orders", id, 1, 0), kafka.UnknownTopicOrPartition},
-		{"unknown partition by id", 13, fetchFrom("", id, 1, 0), kafka.UnknownTopicOrPartition},
-		{"unknown id", 13, fetchFrom("", kafka.TopicID{9}, 0, 0), kafka.UnknownTopicID},
-		{"zero id", 18, fetchFrom("orders", kafka.TopicID{}, 0, 0), kafka.UnknownTopicID},
-		{"beyond the end", 12, fetchFrom("orders", id, 0, 2), kafka.OffsetOutOfRange},
-		{"below the start", 12, fetchFrom("orders", id, 0, -1), kafka.OffsetOutOfRange},
-		{"stale epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now-1), kafka.FencedLeaderEpoch},
-		{"future epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now+1), kafka.UnknownLeaderEpoch},
-		{"current epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now), kafka.NoError},
-		{"at the end", 12, fetchFrom("orders", id, 0, 1), kafka.NoError},
+		{"unknown topic", 12, FetchFrom("other", id, 0, 0), kafka.UnknownTopicOrPartition},
+		{"unknown partition", 12, FetchFrom("orders", id, 1, 0), kafka.UnknownTopicOrPartition},
+		{"unknown partition by id", 13, FetchFrom("", id, 1, 0), kafka.UnknownTopicOrPartition},
+		{"unknown id", 13, FetchFrom("", kafka.TopicID{9}, 0, 0), kafka.UnknownTopicID},
+		{"zero id", 18, FetchFrom("orders", kafka.TopicID{}, 0, 0), kafka.UnknownTopicID},
+		{"beyond the end", 12, FetchFrom("orders", id, 0, 2), kafka.OffsetOutOfRange},
+		{"below the start", 12, FetchFrom("orders", id, 0, -1), kafka.OffsetOutOfRange},
+		{"stale epoch", 12, epoch(FetchFrom("orders", id, 0, 0), now-1), kafka.FencedLeaderEpoch},
+		{"future epoch", 12, epoch(FetchFrom("orders", id, 0, 0), now+1), kafka.UnknownLeaderEpoch},
+		{"current epoch", 12, epoch(FetchFrom("orders", id, 0, 0), now), kafka.NoError},
+		{"at the end", 12, FetchFrom("orders", id, 0, 1), kafka.NoError},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := r.connect(plainListener).fetchOne(tt.version, tt.req)
+			got := r.Connect(PlainListener).FetchOne(tt.version, tt.req)
 			if got.ErrorCode != tt.want {
 				t.Fatalf("got %v", got.ErrorCode)
 			}
@@ -93,7 +94,7 @@ func TestFetchCodes(t *testing.T) {
 	}
 }
 
-func (r *fixture) epochOf(t *testing.T, topic string) int32 {
+func epochOf(r *Fixture, t *testing.T, topic string) int32 {
 	t.Helper()
 	found, _ := r.Metadata.Image().Topic(topic)
 	log, err := r.Partitions.Get(found, 0)
@@ -104,23 +105,23 @@ func (r *fixture) epochOf(t *testing.T, topic string) int32 {
 }
 
 func TestFetchReturnsWholeBatches(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 2).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	id := r.Topic("orders", 2).ID
+	p := r.Connect(PlainListener)
 	for range 3 {
-		p.produce(13, "", id, sized(1000))
+		p.Produce(13, "", id, Sized(1000))
 	}
-	req := produceTo("", id, 1, 1, sized(1000))
-	p.send(kafka.KeyProduce, 13, req)
+	req := ProduceTo("", id, 1, 1, Sized(1000))
+	p.Send(kafka.KeyProduce, 13, req)
 	fetch := func(total, each int32) (sizes []int) {
-		req := fetchFrom("", id, 0, 0)
+		req := FetchFrom("", id, 0, 0)
 		req.MaxBytes = total
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, req.Topics[0].Partitions[0])
 		req.Topics[0].Partitions[1].Partition = 1
 		for i := range req.Topics[0].Partitions {
 			req.Topics[0].Partitions[i].PartitionMaxBytes = each
 		}
-		for _, out := range p.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse).Responses[0].Partitions {
+		for _, out := range p.Send(kafka.KeyFetch, 13, req).Message.(*message.FetchResponse).Responses[0].Partitions {
 			sizes = append(sizes, len(out.Records.Bytes))
 		}
 		return sizes
@@ -145,27 +146,20 @@ func TestFetchReturnsWholeBatches(t *testing.T) {
 		})
 	}
 	t.Run("inside a batch", func(t *testing.T) {
-		p.produce(13, "", id, batch("a", "b", "c"))
-		got := p.fetchOne(13, fetchFrom("", id, 0, 5))
-		if diff := cmp.Diff([]string{"a", "b", "c"}, values(t, got.Records.Bytes)); diff != "" {
+		p.Produce(13, "", id, Batch("a", "b", "c"))
+		got := p.FetchOne(13, FetchFrom("", id, 0, 5))
+		if diff := cmp.Diff([]string{"a", "b", "c"}, Values(t, got.Records.Bytes)); diff != "" {
 			t.Error(diff)
 		}
 	})
 	t.Run("read committed", func(t *testing.T) {
-		req := fetchFrom("", id, 0, 0)
+		req := FetchFrom("", id, 0, 0)
 		req.IsolationLevel = 1
-		got := p.fetchOne(13, req)
+		got := p.FetchOne(13, req)
 		if got.AbortedTransactions == nil || len(got.AbortedTransactions) > 0 || len(got.Records.Bytes) == 0 {
 			t.Errorf("aborted %v, %d bytes", got.AbortedTransactions, len(got.Records.Bytes))
 		}
 	})
-}
-
-// longPoll returns a fetch of partition 0 with max_wait_ms and min_bytes.
-func longPoll(id kafka.TopicID, offset int64, wait time.Duration, least int32) *message.FetchRequest {
-	req := fetchFrom("", id, 0, offset)
-	req.MaxWaitMs, req.MinBytes = int32(wait.Milliseconds()), least
-	return req
 }
 
 func TestFetchWaits(t *testing.T) {
@@ -173,42 +167,42 @@ func TestFetchWaits(t *testing.T) {
 		name  string
 		least int32
 		// after runs once per second while the fetch waits.
-		after func(t *testing.T, r *fixture, id kafka.TopicID, second int)
+		after func(t *testing.T, r *Fixture, id kafka.TopicID, second int)
 		want  time.Duration
 		bytes int
 		code  kafka.Code
 	}{
 		{name: "until the timeout", least: 1, want: 5 * time.Second},
 		{name: "until records arrive", least: 1, want: 2 * time.Second, bytes: 600,
-			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
+			after: func(t *testing.T, r *Fixture, id kafka.TopicID, second int) {
 				if second == 2 {
-					r.connect(plainListener).produce(13, "", id, sized(600))
+					r.Connect(PlainListener).Produce(13, "", id, Sized(600))
 				}
 			}},
 		{name: "until min_bytes arrive", least: 1000, want: 2 * time.Second, bytes: 1200,
-			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
-				r.connect(plainListener).produce(13, "", id, sized(600))
+			after: func(t *testing.T, r *Fixture, id kafka.TopicID, second int) {
+				r.Connect(PlainListener).Produce(13, "", id, Sized(600))
 			}},
 		{name: "until the timeout, below min_bytes", least: 1000, want: 5 * time.Second, bytes: 600,
-			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
+			after: func(t *testing.T, r *Fixture, id kafka.TopicID, second int) {
 				if second == 1 {
-					r.connect(plainListener).produce(13, "", id, sized(600))
+					r.Connect(PlainListener).Produce(13, "", id, Sized(600))
 				}
 			}},
 		{name: "until the topic is deleted", least: 1, want: 3 * time.Second, code: kafka.UnknownTopicID,
-			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
+			after: func(t *testing.T, r *Fixture, id kafka.TopicID, second int) {
 				if second == 3 {
-					r.commit(metadata.TopicDeleted{ID: id})
+					r.Commit(metadata.TopicDeleted{ID: id})
 				}
 			}},
 		{name: "not at all", least: 0, want: 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t)
-				id := r.topic("orders", 1).ID
+				r := NewFixture(t)
+				id := r.Topic("orders", 1).ID
 				start, done := time.Now(), make(chan message.FetchResponsePartition)
-				go func() { done <- r.connect(plainListener).fetchOne(13, longPoll(id, 0, 5*time.Second, tt.least)) }()
+				go func() { done <- r.Connect(PlainListener).FetchOne(13, LongPoll(id, 0, 5*time.Second, tt.least)) }()
 				for second := 1; ; second++ {
 					select {
 					case got := <-done:
@@ -228,14 +222,14 @@ func TestFetchWaits(t *testing.T) {
 }
 
 func TestFetchSessionCodes(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
-	p.produce(13, "", id, batch("a"))
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
+	p.Produce(13, "", id, Batch("a"))
 	request := func(version int16, session, epoch int32) *message.FetchResponse {
-		req := fetchFrom("orders", id, 0, 0)
+		req := FetchFrom("orders", id, 0, 0)
 		req.SessionID, req.SessionEpoch = session, epoch
-		return p.send(kafka.KeyFetch, version, req).message.(*message.FetchResponse)
+		return p.Send(kafka.KeyFetch, version, req).Message.(*message.FetchResponse)
 	}
 	open := request(13, 0, 0).SessionID
 	if open == 0 {
@@ -273,10 +267,10 @@ func TestFetchSessionCodes(t *testing.T) {
 }
 
 func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 3).ID
-	p := r.connect(plainListener)
-	req := fetchFrom("", id, 0, 0)
+	r := NewFixture(t)
+	id := r.Topic("orders", 3).ID
+	p := r.Connect(PlainListener)
+	req := FetchFrom("", id, 0, 0)
 	req.SessionEpoch = 0
 	for i := int32(1); i < 3; i++ {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, req.Topics[0].Partitions[0])
@@ -287,7 +281,7 @@ func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
 	next := func(req *message.FetchRequest) (reported []int32) {
 		t.Helper()
 		req.SessionID = session
-		resp := p.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse)
+		resp := p.Send(kafka.KeyFetch, 13, req).Message.(*message.FetchResponse)
 		if resp.ErrorCode != kafka.NoError {
 			t.Fatal(resp.ErrorCode)
 		}
@@ -306,7 +300,7 @@ func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
 		}
 	}
 	append1 := func(partition int32) {
-		p.send(kafka.KeyProduce, 13, produceTo("", id, partition, 1, batch("a")))
+		p.Send(kafka.KeyProduce, 13, ProduceTo("", id, partition, 1, Batch("a")))
 	}
 	change := func(epoch int32, partitions ...message.FetchPartition) *message.FetchRequest {
 		out := &message.FetchRequest{MaxBytes: 1 << 20, SessionEpoch: epoch}
@@ -335,30 +329,30 @@ func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
 	append1(2)
 	append1(0)
 	expect("one is left", next(change(8)), 0)
-	r.commit(metadata.TopicDeleted{ID: id})
-	resp := p.send(kafka.KeyFetch, 13, &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 9}).message.(*message.FetchResponse)
+	r.Commit(metadata.TopicDeleted{ID: id})
+	resp := p.Send(kafka.KeyFetch, 13, &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 9}).Message.(*message.FetchResponse)
 	if got := resp.Responses[0].Partitions[0].ErrorCode; got != kafka.UnknownTopicID {
 		t.Errorf("deleted topic: %v", got)
 	}
 	last := &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 10,
 		ForgottenTopicsData: []message.FetchForgottenTopic{{TopicID: id, Partitions: []int32{0}}}}
-	if resp := p.send(kafka.KeyFetch, 13, last).message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
+	if resp := p.Send(kafka.KeyFetch, 13, last).Message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
 		t.Errorf("empty session was not closed: %+v", resp)
 	}
-	if sessions, partitions := r.Fetch.Sessions.Size(); sessions != 0 || partitions != 0 {
+	if sessions, partitions := r.Fetch.Sessions().Size(); sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions with %d partitions remain", sessions, partitions)
 	}
 }
 
 // An unknown partition prevents a new session and closes an existing one.
 func TestFetchSessionsExcludeUnknownPartitions(t *testing.T) {
-	r := newFixture(t)
-	r.topic("orders", 2)
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	r.Topic("orders", 2)
+	p := r.Connect(PlainListener)
 	request := func(session, epoch int32, topic string, partition int32) *message.FetchResponse {
-		req := fetchFrom(topic, kafka.TopicID{}, partition, 0)
+		req := FetchFrom(topic, kafka.TopicID{}, partition, 0)
 		req.SessionID, req.SessionEpoch, req.MaxWaitMs = session, epoch, 0
-		return p.send(kafka.KeyFetch, 12, req).message.(*message.FetchResponse)
+		return p.Send(kafka.KeyFetch, 12, req).Message.(*message.FetchResponse)
 	}
 	if got := request(0, fetchsession.InitialEpoch, strings.Repeat("x", 30_000), 0); got.SessionID != 0 || got.Responses[0].Partitions[0].ErrorCode == kafka.NoError {
 		t.Errorf("unknown topic: got session %d, want 0 and an error", got.SessionID)
@@ -374,21 +368,21 @@ func TestFetchSessionsExcludeUnknownPartitions(t *testing.T) {
 		t.Errorf("adding an unknown topic: got %+v", got)
 	}
 	code := request(open, 3, "orders", 0).ErrorCode
-	if sessions, partitions := r.Fetch.Sessions.Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
+	if sessions, partitions := r.Fetch.Sessions().Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions of %d partitions are left", sessions, partitions)
 	}
 }
 
 func TestFetchEndsOnDisconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		id := r.topic("orders", 1).ID
-		p := r.connect(plainListener)
+		r := NewFixture(t)
+		id := r.Topic("orders", 1).ID
+		p := r.Connect(PlainListener)
 		ctx, cancel := context.WithCancel(context.Background())
-		p.ctx = ctx
+		p.Ctx = ctx
 		failed := make(chan error)
 		go func() {
-			_, err := p.try(kafka.KeyFetch, 13, longPoll(id, 0, time.Hour, 1))
+			_, err := p.Try(kafka.KeyFetch, 13, LongPoll(id, 0, time.Hour, 1))
 			failed <- err
 		}()
 		synctest.Wait()
@@ -402,13 +396,13 @@ func TestFetchEndsOnDisconnect(t *testing.T) {
 // A read stops at a segment boundary, so the fetch must not wait for min_bytes there.
 func TestFetchAcrossSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		id := r.topic("orders", 1, "segment.bytes", "1048576").ID
+		r := NewFixture(t)
+		id := r.Topic("orders", 1, "segment.bytes", "1048576").ID
 		for range 3 {
-			fill(t, r, id, 1, 700_000)
+			Fill(t, r, id, 1, 700_000)
 		}
 		start := time.Now()
-		got := r.connect(plainListener).fetchOne(13, longPoll(id, 0, 5*time.Second, 1<<20))
+		got := r.Connect(PlainListener).FetchOne(13, LongPoll(id, 0, 5*time.Second, 1<<20))
 		if took := time.Since(start); took > 0 || len(got.Records.Bytes) > 700_000 {
 			t.Errorf("after %v: %d bytes", took, len(got.Records.Bytes))
 		}
@@ -416,17 +410,17 @@ func TestFetchAcrossSegments(t *testing.T) {
 }
 
 func TestSequentialReader(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
 	for range 50 {
-		p.produce(13, "", id, record.NewBuilder(record.LZ4).Add(time.Now().UnixMilli(), nil, []byte("a")).Add(time.Now().UnixMilli(), nil, []byte("b")).Batch())
+		p.Produce(13, "", id, record.NewBuilder(record.LZ4).Add(time.Now().UnixMilli(), nil, []byte("a")).Add(time.Now().UnixMilli(), nil, []byte("b")).Batch())
 	}
 	var got int
 	for offset := int64(0); offset < 100; {
-		req := fetchFrom("", id, 0, offset)
+		req := FetchFrom("", id, 0, offset)
 		req.Topics[0].Partitions[0].PartitionMaxBytes = 500
-		n := len(values(t, p.fetchOne(13, req).Records.Bytes))
+		n := len(Values(t, p.FetchOne(13, req).Records.Bytes))
 		got, offset = got+n, offset+int64(n)
 	}
 	if got != 100 {

@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"fmt"
@@ -7,14 +7,13 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/share"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
 )
 
 // delivered is the bytes of records per partition of a response.
 type delivered map[share.Key]int
-
-func (l progressLog) key() share.Key { return share.Key{Topic: l.topic.ID, Partition: l.index} }
 
 // fetchStyles are the ways in which clients list their partitions.
 var fetchStyles = []string{
@@ -27,9 +26,9 @@ var fetchStyles = []string{
 
 // fetcher returns a function that sends the next fetch of a consumer. It also returns the size of
 // the response, or 0 if that is not charged. The consumer's backlog never ends.
-func (r *fixture) fetcher(p *peer, style string, logs []progressLog) func() (delivered, int) {
+func fetcher(r *Fixture, p *Peer, style string, logs []ProgressLog) func() (delivered, int) {
 	if style == "share" {
-		return r.shareFetcher(p, logs)
+		return shareFetcher(r, p, logs)
 	}
 	var session, sent int32
 	return func() (delivered, int) {
@@ -49,9 +48,9 @@ func (r *fixture) fetcher(p *peer, style string, logs []progressLog) func() (del
 			}
 			req.SessionID, req.SessionEpoch = session, sent
 		}
-		reply := p.send(kafka.KeyFetch, 13, req)
-		resp := reply.message.(*message.FetchResponse)
-		r.checkNoFalseGap(req, resp, 0)
+		reply := p.Send(kafka.KeyFetch, 13, req)
+		resp := reply.Message.(*message.FetchResponse)
+		checkNoFalseGap(r, req, resp, 0)
 		session = resp.SessionID
 		got := deliveredIn(resp)
 		if style != "alternating" || len(got) > 0 { // a reader polls until it has records
@@ -60,31 +59,31 @@ func (r *fixture) fetcher(p *peer, style string, logs []progressLog) func() (del
 		if len(resp.Responses) == 0 {
 			return nil, 0
 		}
-		return got, reply.size
+		return got, reply.Size
 	}
 }
 
 // checkNoFalseGap checks that a response without records shows no partition that has some at offset.
-func (r *fixture) checkNoFalseGap(req *message.FetchRequest, resp *message.FetchResponse, offset int64) {
-	if len(deliveredIn(resp)) > 0 || r.t.Failed() {
+func checkNoFalseGap(r *Fixture, req *message.FetchRequest, resp *message.FetchResponse, offset int64) {
+	if len(deliveredIn(resp)) > 0 || r.T.Failed() {
 		return
 	}
 	if len(resp.Responses) == 0 && req.SessionID == 0 && resp.ThrottleTimeMs == 0 {
-		r.t.Error("a full response has neither topics nor a throttle time")
+		r.T.Error("a full response has neither topics nor a throttle time")
 	}
 	for _, t := range resp.Responses {
 		for _, p := range t.Partitions {
 			if p.HighWatermark > offset {
-				r.t.Errorf("a response without records shows the end %d to a fetch at %d", p.HighWatermark, offset)
+				r.T.Errorf("a response without records shows the end %d to a fetch at %d", p.HighWatermark, offset)
 			}
 		}
 	}
 }
 
-func fetchOfLogs(logs []progressLog) *message.FetchRequest {
+func fetchOfLogs(logs []ProgressLog) *message.FetchRequest {
 	req := &message.FetchRequest{ReplicaID: -1, MinBytes: 1, MaxBytes: 50 << 20, MaxWaitMs: 500, SessionEpoch: -1}
 	for _, l := range logs {
-		topic := fetchFrom("", l.topic.ID, l.index, 0).Topics[0]
+		topic := FetchFrom("", l.Topic.ID, l.Index, 0).Topics[0]
 		topic.Partitions[0].PartitionMaxBytes = 32_000
 		req.Topics = append(req.Topics, topic)
 	}
@@ -104,29 +103,29 @@ func deliveredIn(resp *message.FetchResponse) delivered {
 }
 
 // shareFetcher accepts each record in its next fetch, and appends another for it.
-func (r *fixture) shareFetcher(p *peer, logs []progressLog) func() (delivered, int) {
-	m := &shareMember{peer: p, req: message.ShareFetchRequest{
-		GroupID: new("g"), MemberID: &p.clientID, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500, MaxWaitMs: 500}}
+func shareFetcher(r *Fixture, p *Peer, logs []ProgressLog) func() (delivered, int) {
+	m := &ShareMember{Peer: p, Req: message.ShareFetchRequest{
+		GroupID: new("g"), MemberID: &p.ClientID, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500, MaxWaitMs: 500}}
 	for _, l := range logs {
-		m.add(l.topic.ID, l.index)
+		m.Add(l.Topic.ID, l.Index)
 	}
-	if code := m.rejoin(); code != kafka.NoError {
-		r.t.Fatalf("join: %s", code)
+	if code := m.Rejoin(); code != kafka.NoError {
+		r.T.Fatalf("join: %s", code)
 	}
 	return func() (delivered, int) {
-		reply := p.send(kafka.KeyShareFetch, 2, &m.req)
-		m.req.ShareSessionEpoch++
-		m.req.Topics = nil
+		reply := p.Send(kafka.KeyShareFetch, 2, &m.Req)
+		m.Req.ShareSessionEpoch++
+		m.Req.Topics = nil
 		got := delivered{}
-		for _, t := range reply.message.(*message.ShareFetchResponse).Responses {
+		for _, t := range reply.Message.(*message.ShareFetchResponse).Responses {
 			for _, part := range t.Partitions {
 				k := share.Key{Topic: t.TopicID, Partition: part.PartitionIndex}
-				l := logs[slices.IndexFunc(logs, func(l progressLog) bool { return l.key() == k })]
+				l := logs[slices.IndexFunc(logs, func(l ProgressLog) bool { return l.Key() == k })]
 				for _, a := range part.AcquiredRecords {
 					got[k] = len(part.Records.Bytes)
-					r.appendTo(l, int(a.LastOffset-a.FirstOffset+1))
-					m.add(k.Topic, k.Partition)
-					m.req.Topics[len(m.req.Topics)-1].Partitions[0].AcknowledgementBatches = []message.AcknowledgementBatch{
+					r.AppendTo(l, int(a.LastOffset-a.FirstOffset+1))
+					m.Add(k.Topic, k.Partition)
+					m.Req.Topics[len(m.Req.Topics)-1].Partitions[0].AcknowledgementBatches = []message.AcknowledgementBatch{
 						{FirstOffset: a.FirstOffset, LastOffset: a.LastOffset, AcknowledgeTypes: []int8{share.Accept}}}
 				}
 			}
@@ -134,7 +133,7 @@ func (r *fixture) shareFetcher(p *peer, logs []progressLog) func() (delivered, i
 		if len(got) == 0 && reply.Mute != nil {
 			return nil, 0
 		}
-		return got, reply.size
+		return got, reply.Size
 	}
 }
 
@@ -147,14 +146,14 @@ func (r *progressRun) startConsumer(i int, turn time.Duration) {
 	} else if style == "alternating" {
 		style = "fixed" // one consumer always asks for everything, and so uses up the rate
 	}
-	p := r.connectWithID(fmt.Sprint(style, "-", i))
-	client := r.watch(p.clientID, turn)
+	p := r.ConnectWithID(fmt.Sprint(style, "-", i))
+	client := r.watch(p.ClientID, turn)
 	partitions := map[share.Key]*longestWait{}
 	for _, l := range logs {
-		name := fmt.Sprintf("%s-%d of %s", l.topic.Name, l.index, p.clientID)
-		partitions[l.key()] = r.watch(name, time.Duration(len(logs))*turn)
+		name := fmt.Sprintf("%s-%d of %s", l.Topic.Name, l.Index, p.ClientID)
+		partitions[l.Key()] = r.watch(name, time.Duration(len(logs))*turn)
 	}
-	fetch := r.fetcher(p, style, logs)
+	fetch := fetcher(r.Fixture, p, style, logs)
 	r.repeat(p, 0, func() {
 		got, size := fetch()
 		records := 0
@@ -162,7 +161,7 @@ func (r *progressRun) startConsumer(i int, turn time.Duration) {
 			client.note(time.Now())
 			partitions[k].note(time.Now())
 			records += n
-			if k.Topic == r.logs[0].topic.ID {
+			if k.Topic == r.logs[0].Topic.ID {
 				r.count("t", n)
 			}
 		}
@@ -171,15 +170,15 @@ func (r *progressRun) startConsumer(i int, turn time.Duration) {
 }
 
 func (r *progressRun) startProducers() {
-	id := r.topic("t3", 1).ID
+	id := r.Topic("t3", 1).ID
 	for i := range 2 {
-		p := r.connectWithID(fmt.Sprint("producer-", i))
-		wait := r.watch(p.clientID, r.timeFor(3)+time.Second+r.requestWait())
-		records := sized(r.largest)
+		p := r.ConnectWithID(fmt.Sprint("producer-", i))
+		wait := r.watch(p.ClientID, r.timeFor(3)+time.Second+r.requestWait())
+		records := Sized(r.largest)
 		r.repeat(p, 0, func() {
-			reply := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, records))
+			reply := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, records))
 			wait.note(time.Now())
-			r.count("writes", r.charged(reply.request, len(records)))
+			r.count("writes", r.charged(reply.Request, len(records)))
 		})
 	}
 }
@@ -193,28 +192,28 @@ func (r *progressRun) startRequestFlood() {
 		bound = time.Duration(r.clients+flooders+1) * floodCost * 100 / progressPercent
 	}
 	for i := range flooders {
-		p := r.connectWithID(fmt.Sprint("metadata-", i))
-		p.readTime = floodCost
-		wait := r.watch(p.clientID, bound+10*time.Millisecond)
+		p := r.ConnectWithID(fmt.Sprint("metadata-", i))
+		p.ReadTime = floodCost
+		wait := r.watch(p.ClientID, bound+10*time.Millisecond)
 		r.repeat(p, 0, func() {
-			p.send(kafka.KeyMetadata, 12, &message.MetadataRequest{})
+			p.Send(kafka.KeyMetadata, 12, &message.MetadataRequest{})
 			wait.note(time.Now())
 		})
 	}
 }
 
 // lookUp asks for a timestamp in partitions of one topic, and returns their offsets.
-func (p *peer) lookUp(logs []progressLog, timestamp int64) (offsets []int64) {
-	topic := message.ListOffsetsTopic{Name: logs[0].topic.Name}
+func lookUp(p *Peer, logs []ProgressLog, timestamp int64) (offsets []int64) {
+	topic := message.ListOffsetsTopic{Name: logs[0].Topic.Name}
 	for _, l := range logs {
 		topic.Partitions = append(topic.Partitions,
-			message.ListOffsetsPartition{PartitionIndex: l.index, Timestamp: timestamp, CurrentLeaderEpoch: -1})
+			message.ListOffsetsPartition{PartitionIndex: l.Index, Timestamp: timestamp, CurrentLeaderEpoch: -1})
 	}
 	var resp message.ListOffsetsResponse
-	p.get(kafka.KeyListOffsets, 7, &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{topic}}, &resp)
+	p.Get(kafka.KeyListOffsets, 7, &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{topic}}, &resp)
 	for _, found := range resp.Topics[0].Partitions {
 		if found.Offset < 0 {
-			p.t.Errorf("lookup of %d: got %+v, want an offset", timestamp, found)
+			p.T.Errorf("lookup of %d: got %+v, want an offset", timestamp, found)
 		}
 		offsets = append(offsets, found.Offset)
 	}
@@ -227,7 +226,7 @@ func (r *progressRun) startLookups() {
 	logs := r.logs[progressPartitions:]
 	for _, c := range []struct {
 		name        string
-		logs        []progressLog
+		logs        []ProgressLog
 		timestamp   int64
 		pause, wait time.Duration
 	}{
@@ -236,16 +235,16 @@ func (r *progressRun) startLookups() {
 		{"seeker", logs[:1], middle, pause, r.timeFor(2)},
 		{"flood", logs, middle, 0, r.timeFor(2 * (len(logs) + 1))},
 	} {
-		p := r.connectWithID(c.name)
+		p := r.ConnectWithID(c.name)
 		wait := r.watch(c.name, c.pause+c.wait+r.requestWait()+10*time.Millisecond)
 		r.repeat(p, c.pause, func() {
-			p.lookUp(c.logs, c.timestamp)
+			lookUp(p, c.logs, c.timestamp)
 			wait.note(time.Now())
 			if c.timestamp != middle {
 				return
 			}
 			for _, l := range c.logs {
-				r.count("lookups", l.batch)
+				r.count("lookups", l.Batch)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
@@ -99,14 +100,14 @@ func TestProgressUnderALimit(t *testing.T) {
 
 // progressRun is one seed of TestProgressUnderALimit.
 type progressRun struct {
-	*fixture
+	*Fixture
 	random     *rand.Rand // only for the setup
 	limits     progressLimits
 	requests   requestLimits
 	live       liveConsumers
 	consumers  int // with a backlog
 	largest    int // batch size
-	logs       []progressLog
+	logs       []ProgressLog
 	start      time.Time
 	kafkaModel bool
 	clients    int
@@ -115,13 +116,6 @@ type progressRun struct {
 	mu    sync.Mutex
 	used  map[string]int // by kind of traffic, within the span; microseconds for "requests"
 	waits []*longestWait
-}
-
-// progressLog is a partition whose batches have one size.
-type progressLog struct {
-	topic *metadata.Topic
-	index int32
-	batch int
 }
 
 func pickOne[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }
@@ -138,28 +132,28 @@ func newProgressRun(t *testing.T, seed uint64, limits progressLimits, requests r
 	}
 	t.Logf("%+v, requests %+v, batches of %d, mixed %v, kafka model %v, clustered %v, fetch.max.bytes %s",
 		limits, requests, r.largest, mixed, r.kafkaModel, clustered, maxBytes)
-	r.fixture = newFixture(t, func(s *setup) {
-		s.properties = map[string]string{"fetch.max.bytes": maxBytes}
+	r.Fixture = NewFixture(t, func(s *Setup) {
+		s.Properties = map[string]string{"fetch.max.bytes": maxBytes}
 		if r.kafkaModel {
-			withKafkaModel(s)
+			WithKafkaModel(s)
 		}
 	})
 	if clustered {
-		remote := &fakeRemote{twoBrokers: twoBrokers{r.Cluster}, leader: 1}
+		remote := &FakeRemote{TwoBrokers: TwoBrokers{Cluster: r.Cluster}, Leader: 1}
 		r.Cluster, r.RemoteStore = remote, remote
 	}
 	for _, name := range []string{"t", "t2"} {
-		topic := r.topic(name, progressPartitions)
+		topic := r.Topic(name, progressPartitions)
 		for index := range int32(progressPartitions) {
-			l := progressLog{topic, index, r.largest}
+			l := ProgressLog{Topic: topic, Index: index, Batch: r.largest}
 			if mixed {
-				l.batch /= pickOne(random, 1, 2, 6)
+				l.Batch /= pickOne(random, 1, 2, 6)
 			}
 			r.logs = append(r.logs, l)
-			r.appendTo(l, 6)
+			r.AppendTo(l, 6)
 		}
 	}
-	r.commit(metadata.GroupConfigsSet{Group: "g", Configs: map[string]string{"share.auto.offset.reset": "earliest"}})
+	r.Commit(metadata.GroupConfigsSet{Group: "g", Configs: map[string]string{"share.auto.offset.reset": "earliest"}})
 	r.setLimits()
 	go func() { _ = r.Quotas.Run(t.Context()) }()
 	return r
@@ -169,7 +163,7 @@ func (r *progressRun) setLimits() {
 	budget := func(times float64) policy.Budget {
 		return policy.Budget{Produce: times * progressRate, Fetch: times * progressRate, Burst: r.limits.burst}
 	}
-	r.limit(r.limits.quota*progressRate, r.limits.quota*progressRate)
+	r.Limit(r.limits.quota*progressRate, r.limits.quota*progressRate)
 	everyone := policy.Selector{Users: []policy.Pattern{"*"}}
 	p := &policy.Policy{
 		Broker: budget(r.limits.total),
@@ -177,7 +171,7 @@ func (r *progressRun) setLimits() {
 	}
 	p.Pools[0].Request = r.requests.pool * progressPercent
 	if r.requests.quota > 0 {
-		r.set(entry("user", kafka.RequestPercentage, r.requests.quota*progressPercent))
+		r.Set(Entry("user", kafka.RequestPercentage, r.requests.quota*progressPercent))
 	}
 	if r.limits.allTopics > 0 {
 		p.Topics = append(p.Topics, policy.Topic{Name: "t*", Budget: budget(r.limits.allTopics)})
@@ -186,20 +180,6 @@ func (r *progressRun) setLimits() {
 		p.Topics = append(p.Topics, policy.Topic{Name: "t", Budget: budget(r.limits.oneTopic)})
 	}
 	r.Quotas.SetPolicy(p)
-}
-
-// appendTo writes batches past all limits. A record's timestamp is its offset plus one.
-func (r *fixture) appendTo(l progressLog, batches int) {
-	p, err := r.Partitions.Get(l.topic, l.index)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	log, _ := r.store.Lookup(kafka.TopicPartition{Topic: l.topic.Name, Partition: l.index}, l.topic.ID)
-	for range batches {
-		if _, err := log.Append(sizedAt(l.batch, p.Offsets().End+1), time.Now()); err != nil {
-			r.t.Fatal(err)
-		}
-	}
 }
 
 func (r *progressRun) limitsBytes() bool { return r.limits != progressLimits{} }
@@ -231,7 +211,7 @@ func (r *progressRun) run() {
 	if r.live.greedy > 0 {
 		round *= 2
 	}
-	r.t.Logf("%d consumers, a round of %v, and %+v", r.consumers, round, r.live)
+	r.T.Logf("%d consumers, a round of %v, and %+v", r.consumers, round, r.live)
 	turn := 3*round + 5*time.Second + r.requestWait()
 	for i := range r.consumers {
 		r.startConsumer(i, turn)
@@ -247,7 +227,7 @@ func (r *progressRun) run() {
 	for _, w := range r.waits {
 		w.note(r.end())
 		if w.longest > w.bound {
-			r.t.Errorf("%s waited %v, want at most %v", w.name, w.longest, w.bound)
+			r.T.Errorf("%s waited %v, want at most %v", w.name, w.longest, w.bound)
 		}
 	}
 	if r.limitsBytes() {
@@ -280,9 +260,9 @@ func (r *progressRun) leastFetched() float64 {
 
 func (r *progressRun) checkRate(traffic string, rate, least float64) {
 	times := float64(r.used[traffic]) / r.span().Seconds() / rate
-	r.t.Logf("%s: %.4f times the rate", traffic, times)
+	r.T.Logf("%s: %.4f times the rate", traffic, times)
 	if times < least || times > 1.01 {
-		r.t.Errorf("%s got %.4f times the rate, want %v to 1.01", traffic, times, least)
+		r.T.Errorf("%s got %.4f times the rate, want %v to 1.01", traffic, times, least)
 	}
 }
 
@@ -305,15 +285,15 @@ func (r *progressRun) end() time.Time { return r.start.Add(progressWarmUp + r.sp
 
 // repeat runs a client, which sends one request in each step. Round trips differ, so that
 // the seed decides the order of the clients.
-func (r *progressRun) repeat(p *peer, pause time.Duration, step func()) {
+func (r *progressRun) repeat(p *Peer, pause time.Duration, step func()) {
 	roundTrip := 100*time.Microsecond + time.Duration(r.random.IntN(2e6))
 	r.clients++
-	p.readTime = max(p.readTime, requestCost)
+	p.ReadTime = max(p.ReadTime, requestCost)
 	r.running.Go(func() {
 		for time.Sleep(roundTrip); time.Now().Before(r.end()); time.Sleep(roundTrip + pause) {
 			step()
-			r.count("requests", int(p.readTime.Microseconds()))
-			sitOut(p.last.Mute)
+			r.count("requests", int(p.ReadTime.Microseconds()))
+			SitOut(p.Last.Mute)
 		}
 	})
 }

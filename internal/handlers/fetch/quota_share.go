@@ -15,7 +15,7 @@ func (f *shareFetchCall) acquire(found int, atEnd bool) (done bool, err error) {
 		return true, nil
 	}
 	f.cut = c.GrantedBytes() < found+overhead
-	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == AcquireRecords,
+	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == acquireRecords,
 		RangeSize: int64(f.req.BatchSize), Bytes: min(c.GrantedBytes()-overhead, f.maxBytes()), AtLeast1: true}
 	for i := range f.partitions {
 		p := &f.partitions[i]

@@ -78,7 +78,7 @@ func (f *fetchCall) chargeTopics() {
 	if !f.c.Quotas().HasFetchTopicLimits() {
 		return
 	}
-	if f.order == nil && f.turns.Active() {
+	if f.order == nil && f.turns.active() {
 		f.orderByTurn()
 	}
 	for _, fp := range f.order {

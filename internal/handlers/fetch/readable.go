@@ -21,8 +21,8 @@ type readable interface {
 	EpochEnd(leaderEpoch, requested int32) (epoch int32, end int64, err error)
 }
 
-// OffsetsPartitionTimeout bounds the wait for a group log that cannot commit.
-const OffsetsPartitionTimeout = 5 * time.Second
+// offsetsPartitionTimeout bounds the wait for a group log that cannot commit.
+const offsetsPartitionTimeout = 5 * time.Second
 
 // readableLog is partition for requests that only read. The result is nil after an error.
 func readableLog(c *request.Call, t *metadata.Topic, index int32) (readable, error) {
@@ -36,7 +36,7 @@ func readableLog(c *request.Call, t *metadata.Topic, index int32) (readable, err
 	if err := partition.CheckIndex(t, index); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithDeadline(c.Ctx, c.Now.Add(OffsetsPartitionTimeout))
+	ctx, cancel := context.WithDeadline(c.Ctx, c.Now.Add(offsetsPartitionTimeout))
 	defer cancel()
 	var p *offsetstopic.Partition
 	var err error

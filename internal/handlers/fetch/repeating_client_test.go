@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"testing"
@@ -7,21 +7,22 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 )
 
-func (r *fixture) connectSoftware(name string) *peer {
-	p := r.connect(plainListener)
-	p.send(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: name, ClientSoftwareVersion: "0.6.0"})
+func connectSoftware(r *Fixture, name string) *Peer {
+	p := r.Connect(PlainListener)
+	p.Send(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: name, ClientSoftwareVersion: "0.6.0"})
 	return p
 }
 
 // expectMute sends a request that must mute the connection, and checks whether its response says so.
-func (p *peer) expectMute(key kafka.APIKey, version int16, req codec.Message, announced bool) {
-	p.t.Helper()
-	got := p.send(key, version, req)
+func expectMute(p *Peer, key kafka.APIKey, version int16, req codec.Message, announced bool) {
+	p.T.Helper()
+	got := p.Send(key, version, req)
 	var ms int32
-	switch m := got.message.(type) {
+	switch m := got.Message.(type) {
 	case *message.ProduceResponse:
 		ms = m.ThrottleTimeMs
 	case *message.FetchResponse:
@@ -31,8 +32,8 @@ func (p *peer) expectMute(key kafka.APIKey, version int16, req codec.Message, an
 	case *message.DeleteTopicsResponse:
 		ms = m.ThrottleTimeMs
 	}
-	if got.muted() == 0 || (ms > 0) != announced {
-		p.t.Errorf("%s: got a mute of %v and a throttle time of %d, want a mute and announced=%v", key, got.muted(), ms, announced)
+	if got.Muted() == 0 || (ms > 0) != announced {
+		p.T.Errorf("%s: got a mute of %v and a throttle time of %d, want a mute and announced=%v", key, got.Muted(), ms, announced)
 	}
 }
 
@@ -41,27 +42,27 @@ func TestRskafkaIsToldOnlyOfThrottlesThatStopItsRequest(t *testing.T) {
 		for _, limits := range []progressLimits{{quota: 1}, {pool: 1}, {total: 1}, {allTopics: 1}} {
 			synctest.Test(t, func(t *testing.T) {
 				t.Logf("%s, %+v", software, limits)
-				r := &progressRun{fixture: newFixture(t), limits: limits}
+				r := &progressRun{Fixture: NewFixture(t), limits: limits}
 				r.setLimits()
-				id := r.topic("t", 1).ID
-				p := r.connectSoftware(software)
-				p.expectMute(kafka.KeyProduce, 7, produceTo("t", id, 0, -1, sized(5*progressRate)), told)
-				p.expectMute(kafka.KeyFetch, 4, fetchFrom("t", id, 0, 0), told)
-				p.expectMute(kafka.KeyFetch, 4, fetchFrom("t", id, 0, 0), true)
+				id := r.Topic("t", 1).ID
+				p := connectSoftware(r.Fixture, software)
+				expectMute(p, kafka.KeyProduce, 7, ProduceTo("t", id, 0, -1, Sized(5*progressRate)), told)
+				expectMute(p, kafka.KeyFetch, 4, FetchFrom("t", id, 0, 0), told)
+				expectMute(p, kafka.KeyFetch, 4, FetchFrom("t", id, 0, 0), true)
 			})
 		}
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t, withKafkaModel)
-			r.topic("deleted", 20)
-			r.topic("kept", 1)
-			r.set(entry("user", kafka.ControllerMutationRate, 1.0))
-			p := r.connectSoftware(software)
-			p.expectMute(kafka.KeyDeleteTopics, 4, &message.DeleteTopicsRequest{TopicNames: []string{"deleted"}, TimeoutMs: 1000}, told)
-			p.expectMute(kafka.KeyDeleteTopics, 5, &message.DeleteTopicsRequest{TopicNames: []string{"kept"}, TimeoutMs: 1000}, true)
+			r := NewFixture(t, WithKafkaModel)
+			r.Topic("deleted", 20)
+			r.Topic("kept", 1)
+			r.Set(Entry("user", kafka.ControllerMutationRate, 1.0))
+			p := connectSoftware(r, software)
+			expectMute(p, kafka.KeyDeleteTopics, 4, &message.DeleteTopicsRequest{TopicNames: []string{"deleted"}, TimeoutMs: 1000}, told)
+			expectMute(p, kafka.KeyDeleteTopics, 5, &message.DeleteTopicsRequest{TopicNames: []string{"kept"}, TimeoutMs: 1000}, true)
 
-			r.set(entry("user", kafka.RequestPercentage, 1.0))
-			p.readTime = time.Second
-			p.expectMute(kafka.KeyMetadata, 4, &message.MetadataRequest{}, told)
+			r.Set(Entry("user", kafka.RequestPercentage, 1.0))
+			p.ReadTime = time.Second
+			expectMute(p, kafka.KeyMetadata, 4, &message.MetadataRequest{}, told)
 		})
 	}
 }

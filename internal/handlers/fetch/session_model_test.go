@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -43,7 +44,7 @@ func TestSessionAgreesWithFullFetches(t *testing.T) {
 type sessionHistory struct {
 	*rand.Rand
 	t         *testing.T
-	r         *fixture
+	r         *Fixture
 	version   int16
 	isolation int8
 	producer  int64 // the last ID
@@ -74,12 +75,12 @@ const historyPartitions = 3
 var historyTopics = []string{"shop.a", "shop.b", "shop.c"}
 
 func newSessionHistory(t *testing.T, seed uint64) *sessionHistory {
-	h := &sessionHistory{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, r: newTenantFixture(t), version: 12 + int16(seed%2)}
-	shop := team("shop", "shop")
+	h := &sessionHistory{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, r: NewTenantFixture(t), version: 12 + int16(seed%2)}
+	shop := Team("shop", "shop")
 	shop.Configs["namespace"] = fmt.Sprint(seed%4 >= 2)
-	h.r.commit(shop)
+	h.r.Commit(shop)
 	for _, name := range historyTopics {
-		h.r.topic(name, historyPartitions)
+		h.r.Topic(name, historyPartitions)
 	}
 	return h
 }
@@ -97,7 +98,7 @@ func (h *sessionHistory) pick() (*metadata.Topic, int32) {
 }
 
 func (h *sessionHistory) logOf(topic *metadata.Topic, index int32) storage.Log {
-	log, err := h.r.store.Open(kafka.TopicPartition{Topic: topic.Name, Partition: index}, topic.ID, h.r.Partitions.LogConfig(topic))
+	log, err := h.r.Store.Open(kafka.TopicPartition{Topic: topic.Name, Partition: index}, topic.ID, h.r.Partitions.LogConfig(topic))
 	h.must(err)
 	return log
 }
@@ -115,8 +116,8 @@ func (h *sessionHistory) change() {
 	case n < 45:
 		h.isolation = 1 - h.isolation
 	case n < 47:
-		h.r.commit(metadata.TopicDeleted{ID: topic.ID})
-		h.r.topic(topic.Name, historyPartitions)
+		h.r.Commit(metadata.TopicDeleted{ID: topic.ID})
+		h.r.Topic(topic.Name, historyPartitions)
 	case n < 49 || h.denied:
 		h.deny(!h.denied)
 	default:
@@ -145,7 +146,7 @@ func (h *sessionHistory) changeLog() {
 			h.must(err)
 		}
 	default:
-		_, err := log.Append(sized(100+h.IntN(200)), now)
+		_, err := log.Append(Sized(100+h.IntN(200)), now)
 		h.must(err)
 	}
 }
@@ -157,9 +158,9 @@ func (h *sessionHistory) deny(denied bool) {
 	}
 	h.denied = denied
 	if denied {
-		h.r.commit(metadata.NewACLCreated(acl))
+		h.r.Commit(metadata.NewACLCreated(acl))
 	} else {
-		h.r.commit(metadata.NewACLDeleted(acl))
+		h.r.Commit(metadata.NewACLDeleted(acl))
 	}
 }
 
@@ -207,16 +208,16 @@ func (h *sessionHistory) throttledFetch() {
 	if h.id == 0 {
 		return
 	}
-	h.r.set(entry("user", kafka.ConsumerByteRate, 1.0))
-	p := h.r.sessionOf("shop")
-	for p.send(kafka.KeyFetch, 13, fetchFrom("", kafka.TopicID{9}, 0, 0)).Mute == nil {
+	h.r.Set(Entry("user", kafka.ConsumerByteRate, 1.0))
+	p := h.r.SessionOf("shop")
+	for p.Send(kafka.KeyFetch, 13, FetchFrom("", kafka.TopicID{9}, 0, 0)).Mute == nil {
 	}
 	_, incremental := h.requests()
 	incremental.MaxWaitMs = 0
 	got, id, _ := h.fetch(incremental)
-	wantList(h.t, "partitions of a throttled fetch", got)
+	WantList(h.t, "partitions of a throttled fetch", got)
 	h.advance(id)
-	h.r.set(entry("user", kafka.ConsumerByteRate, 1e12))
+	h.r.Set(Entry("user", kafka.ConsumerByteRate, 1e12))
 	time.Sleep(time.Hour)
 }
 
@@ -241,7 +242,7 @@ func (h *sessionHistory) requests() (full, incremental *message.FetchRequest) {
 }
 
 func (h *sessionHistory) fetch(req *message.FetchRequest) (list []fetched, session int32, at time.Time) {
-	resp := h.r.sessionOf("shop").send(kafka.KeyFetch, h.version, req).message.(*message.FetchResponse)
+	resp := h.r.SessionOf("shop").Send(kafka.KeyFetch, h.version, req).Message.(*message.FetchResponse)
 	if resp.ErrorCode != kafka.NoError {
 		h.t.Errorf("fetch failed with %s", resp.ErrorCode)
 	}

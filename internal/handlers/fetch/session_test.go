@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"testing"
@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -19,14 +20,14 @@ import (
 
 // idleSession is a fetch session whose partitions are all idle.
 type idleSession struct {
-	*peer
+	*Peer
 	id, epoch int32
 }
 
 // openIdleSession opens a session on empty topics.
-func openIdleSession(p *peer, topics ...*metadata.Topic) *idleSession {
-	p.t.Helper()
-	s, req := &idleSession{peer: p}, new(message.FetchRequest)
+func openIdleSession(p *Peer, topics ...*metadata.Topic) *idleSession {
+	p.T.Helper()
+	s, req := &idleSession{Peer: p}, new(message.FetchRequest)
 	for _, topic := range topics {
 		listed := message.FetchTopic{TopicID: topic.ID}
 		for index := range topic.Partitions {
@@ -36,7 +37,7 @@ func openIdleSession(p *peer, topics ...*metadata.Topic) *idleSession {
 	}
 	s.id = s.fetch(req).SessionID
 	if resp := s.fetch(new(message.FetchRequest)); resp.SessionID == 0 || len(resp.Responses) > 0 {
-		p.t.Fatalf("got %+v, want a session without changes", resp)
+		p.T.Fatalf("got %+v, want a session without changes", resp)
 	}
 	return s
 }
@@ -48,7 +49,7 @@ func positionAt(index int32, offset int64) message.FetchPartition {
 func (s *idleSession) fetch(req *message.FetchRequest) *message.FetchResponse {
 	req.SessionID, req.SessionEpoch, req.MinBytes, req.MaxBytes = s.id, s.epoch, max(req.MinBytes, 1), 1<<20
 	s.epoch++
-	return s.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse)
+	return s.Send(kafka.KeyFetch, 13, req).Message.(*message.FetchResponse)
 }
 
 // poll starts a fetch that waits for an hour.
@@ -68,34 +69,34 @@ func codesOf(resp *message.FetchResponse) (codes []kafka.Code) {
 	return codes
 }
 
-func (r *fixture) trackLogs() *trackedStore {
-	store := &trackedStore{Store: r.store}
+func trackLogs(r *Fixture) *trackedStore {
+	store := &trackedStore{Store: r.Store}
 	r.Partitions = partition.Open(store, r.Metadata, nil, zap.NewNop(), prometheus.NewRegistry())
 	return store
 }
 
 func TestFetchReadsOnlyChangedPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		store, topic := r.trackLogs(), r.topic("orders", 300)
-		s, producer := openIdleSession(r.connect(plainListener), topic), r.connect(plainListener)
+		r := NewFixture(t)
+		store, topic := trackLogs(r), r.Topic("orders", 300)
+		s, producer := openIdleSession(r.Connect(PlainListener), topic), r.Connect(PlainListener)
 		store.reads = 0
 		s.fetch(&message.FetchRequest{MaxWaitMs: 500})
-		r.topic("unrelated", 1)
+		r.Topic("unrelated", 1)
 		s.fetch(&message.FetchRequest{MaxWaitMs: 500})
-		wantList(t, "reads of two idle fetches", []int{store.reads}, 0)
+		WantList(t, "reads of two idle fetches", []int{store.reads}, 0)
 
 		// Records in 20 partitions wake the fetch once, when they reach min_bytes.
-		done := s.poll(20 * int32(len(sized(100))))
+		done := s.poll(20 * int32(len(Sized(100))))
 		for index := range int32(20) {
-			producer.send(kafka.KeyProduce, 13, produceTo("", topic.ID, index, 1, sized(100)))
+			producer.Send(kafka.KeyProduce, 13, ProduceTo("", topic.ID, index, 1, Sized(100)))
 			synctest.Wait()
 		}
-		wantList(t, "partitions and reads", []int{len(codesOf(<-done)), store.reads}, 20, 20)
+		WantList(t, "partitions and reads", []int{len(codesOf(<-done)), store.reads}, 20, 20)
 
 		s.epoch = -1
 		s.fetch(new(message.FetchRequest))
-		wantList(t, "watches and ranges left by a closed session", []int{store.opened - store.closed}, 0)
+		WantList(t, "watches and ranges left by a closed session", []int{store.opened - store.closed}, 0)
 	})
 }
 
@@ -107,58 +108,58 @@ func TestIdlePartitionsAreCheckedAgain(t *testing.T) {
 	deniedElsewhere := denied
 	deniedElsewhere.Host = "10.0.0.8"
 	for name, tt := range map[string]struct {
-		change func(*fixture, *idleSession)
+		change func(*Fixture, *idleSession)
 		want   kafka.Code
 	}{
-		"stored ACL": {func(r *fixture, _ *idleSession) { r.commit(metadata.NewACLCreated(denied)) }, kafka.TopicAuthorizationFailed},
-		"ACL in the credentials file": {func(r *fixture, _ *idleSession) {
+		"stored ACL": {func(r *Fixture, _ *idleSession) { r.Commit(metadata.NewACLCreated(denied)) }, kafka.TopicAuthorizationFailed},
+		"ACL in the credentials file": {func(r *Fixture, _ *idleSession) {
 			r.Authorizer.(*auth.Standard).UseFile(auth.NewIndex([]kafka.ACL{denied}))
 		}, kafka.TopicAuthorizationFailed},
-		"no longer a member": {func(r *fixture, _ *idleSession) {
-			r.commit(metadata.TenantSet{Name: "shop", Configs: map[string]string{"users": "other", "prefix": "shop."}})
+		"no longer a member": {func(r *Fixture, _ *idleSession) {
+			r.Commit(metadata.TenantSet{Name: "shop", Configs: map[string]string{"users": "other", "prefix": "shop."}})
 		}, kafka.TopicAuthorizationFailed},
-		"another address": {func(r *fixture, s *idleSession) {
-			login := s.session.(*request.Session).Login()
-			s.peer = r.connectFromHost(saslListener, deniedElsewhere.Host)
-			s.session.(*request.Session).SetLogin(login)
+		"another address": {func(r *Fixture, s *idleSession) {
+			login := s.Session.(*request.Session).Login()
+			s.Peer = r.ConnectFromHost(SASLListener, deniedElsewhere.Host)
+			s.Session.(*request.Session).SetLogin(login)
 		}, kafka.TopicAuthorizationFailed},
-		"lease in doubt": {func(r *fixture, _ *idleSession) { r.Cluster = notServing{r.Cluster} }, kafka.NotLeaderOrFollower},
+		"lease in doubt": {func(r *Fixture, _ *idleSession) { r.Cluster = NotServing{Cluster: r.Cluster} }, kafka.NotLeaderOrFollower},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := withShopAndBank(t)
-			r.commit(metadata.NewACLCreated(deniedElsewhere))
-			s := openIdleSession(r.sessionOf("shop"), r.topic("shop.orders", 2))
+			r := WithShopAndBank(t)
+			r.Commit(metadata.NewACLCreated(deniedElsewhere))
+			s := openIdleSession(r.SessionOf("shop"), r.Topic("shop.orders", 2))
 			tt.change(r, s)
-			wantList(t, "errors", codesOf(s.fetch(new(message.FetchRequest))), tt.want, tt.want)
+			WantList(t, "errors", codesOf(s.fetch(new(message.FetchRequest))), tt.want, tt.want)
 		})
 	}
 }
 
 func TestWhatEndsTheWaitOfAnIdleSession(t *testing.T) {
 	for name, tt := range map[string]struct {
-		event func(r *fixture, other *idleSession, id kafka.TopicID)
+		event func(r *Fixture, other *idleSession, id kafka.TopicID)
 		want  []kafka.Code
 	}{
 		"deleted topic": {
-			func(r *fixture, _ *idleSession, id kafka.TopicID) { r.commit(metadata.TopicDeleted{ID: id}) },
+			func(r *Fixture, _ *idleSession, id kafka.TopicID) { r.Commit(metadata.TopicDeleted{ID: id}) },
 			[]kafka.Code{kafka.UnknownTopicID},
 		},
-		"next request": {func(_ *fixture, other *idleSession, _ kafka.TopicID) { other.fetch(new(message.FetchRequest)) }, nil},
-		"closed session": {func(_ *fixture, other *idleSession, _ kafka.TopicID) {
+		"next request": {func(_ *Fixture, other *idleSession, _ kafka.TopicID) { other.fetch(new(message.FetchRequest)) }, nil},
+		"closed session": {func(_ *Fixture, other *idleSession, _ kafka.TopicID) {
 			other.epoch = -1
 			other.fetch(new(message.FetchRequest))
 		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t)
-				topic, start := r.topic("orders", 1), time.Now()
-				s := openIdleSession(r.connect(plainListener), topic)
-				other := &idleSession{r.connect(plainListener), s.id, s.epoch + 1}
+				r := NewFixture(t)
+				topic, start := r.Topic("orders", 1), time.Now()
+				s := openIdleSession(r.Connect(PlainListener), topic)
+				other := &idleSession{r.Connect(PlainListener), s.id, s.epoch + 1}
 				done := s.poll(1)
 				tt.event(r, other, topic.ID)
-				wantList(t, "errors", codesOf(<-done), tt.want...)
-				wantList(t, "time waited", []time.Duration{time.Since(start)}, 0)
+				WantList(t, "errors", codesOf(<-done), tt.want...)
+				WantList(t, "time waited", []time.Duration{time.Since(start)}, 0)
 			})
 		})
 	}
@@ -168,25 +169,37 @@ func TestWhatEndsTheWaitOfAnIdleSession(t *testing.T) {
 // has read nothing is quiet.
 func TestTopicRulesCountIdlePartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
+		r := NewFixture(t)
 		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Fetch: 1000}}})
-		logs, orders := r.topic("logs", 2), r.topic("orders", 1)
-		both := openIdleSession(r.connect(plainListener), logs, orders)
-		limited := openIdleSession(r.connect(plainListener), logs)
-		idle := openIdleSession(r.connect(plainListener), logs)
-		fill(t, r, logs.ID, 1, 100_000)
+		logs, orders := r.Topic("logs", 2), r.Topic("orders", 1)
+		both := openIdleSession(r.Connect(PlainListener), logs, orders)
+		limited := openIdleSession(r.Connect(PlainListener), logs)
+		idle := openIdleSession(r.Connect(PlainListener), logs)
+		Fill(t, r, logs.ID, 1, 100_000)
 		idle.fetch(&message.FetchRequest{ForgottenTopicsData: []message.FetchForgottenTopic{{TopicID: logs.ID, Partitions: []int32{0}}}})
 		var throttled []bool
 		for _, s := range []*idleSession{both, both, limited, idle} {
 			throttled = append(throttled, s.fetch(new(message.FetchRequest)).ThrottleTimeMs > 0)
 		}
-		wantList(t, "throttled", throttled, false, false, true, false)
+		WantList(t, "throttled", throttled, false, false, true, false)
 		forget := &message.FetchRequest{ForgottenTopicsData: []message.FetchForgottenTopic{{TopicID: logs.ID, Partitions: []int32{0}}}}
 		if limited.fetch(forget).ThrottleTimeMs <= 1 {
 			t.Error("a throttled session that keeps only an idle partition is no longer throttled")
 		}
 
 		// The withheld records follow when the debt is paid, without another append.
-		wantList(t, "errors", codesOf(<-both.poll(1)), kafka.NoError)
+		WantList(t, "errors", codesOf(<-both.poll(1)), kafka.NoError)
 	})
+}
+
+func TestFetchSessionBelongsToItsUser(t *testing.T) {
+	r := WithNamespaces(t)
+	fetch := func(user string, id, epoch int32) *message.FetchResponse {
+		req := FetchFrom("orders", kafka.TopicID{}, 0, 0)
+		req.SessionID, req.SessionEpoch, req.MaxWaitMs = id, epoch, 0
+		return r.SessionOf(user).Send(kafka.KeyFetch, 12, req).Message.(*message.FetchResponse)
+	}
+	id := fetch("bank", 0, 0).SessionID
+	fetch("shop", id, -1)
+	WantList(t, "errors", []kafka.Code{fetch("shop", id, 1).ErrorCode, fetch("bank", id, 1).ErrorCode}, kafka.FetchSessionIDNotFound, 0)
 }

@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
 	"kaasd/internal/storage"
@@ -62,22 +63,22 @@ func (r trackedRecords) Release() {
 
 // However a fetch ends, it leaves all wait lists and releases its records (KAFKA-19389).
 func TestShareFetchLeavesNothingBehind(t *testing.T) {
-	runShare(t, func(t *testing.T, r *shareFixture) {
-		store := &trackedStore{Store: r.store}
+	runShare(t, func(t *testing.T, r *ShareFixture) {
+		store := &trackedStore{Store: r.Store}
 		r.Partitions = partition.Open(store, r.Metadata, nil, zap.NewNop(), prometheus.NewRegistry())
-		a := r.join("a")
-		a.add(r.topic("idle", 1).ID, 0)
-		a.expectAfter(100*time.Second, "")
-		time.AfterFunc(time.Second, func() { r.produce("a") })
-		a.expectAfter(time.Second, "0-0x1")
-		r.limit(0, 1)
-		a.expectAfter(30*time.Second, "0-0x2")
-		a.expectAfter(30*time.Second, "") // throttled
+		a := r.Join("a")
+		a.Add(r.Topic("idle", 1).ID, 0)
+		a.ExpectAfter(100*time.Second, "")
+		time.AfterFunc(time.Second, func() { r.Produce("a") })
+		a.ExpectAfter(time.Second, "0-0x1")
+		r.Limit(0, 1)
+		a.ExpectAfter(30*time.Second, "0-0x2")
+		a.ExpectAfter(30*time.Second, "") // throttled
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		a.ctx, a.req.MinBytes, a.req.MaxWaitMs = ctx, 1000, 5000
-		if _, err := a.try(kafka.KeyShareFetch, 2, &a.req); err == nil {
+		a.Ctx, a.Req.MinBytes, a.Req.MaxWaitMs = ctx, 1000, 5000
+		if _, err := a.Try(kafka.KeyShareFetch, 2, &a.Req); err == nil {
 			t.Error("got a response after a disconnect")
 		}
 		if store.opened == 0 || store.closed != store.opened {

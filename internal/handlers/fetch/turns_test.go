@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/handlers/fetch"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
@@ -16,33 +17,33 @@ import (
 )
 
 // backlog creates topic t with six batches in each partition.
-func (r *fixture) backlog(partitions int32, batch int) (logs []progressLog) {
-	topic := r.topic("t", partitions)
+func backlog(r *Fixture, partitions int32, batch int) (logs []ProgressLog) {
+	topic := r.Topic("t", partitions)
 	for index := range partitions {
-		logs = append(logs, progressLog{topic, index, batch})
-		r.appendTo(logs[index], 6)
+		logs = append(logs, ProgressLog{Topic: topic, Index: index, Batch: batch})
+		r.AppendTo(logs[index], 6)
 	}
 	return logs
 }
 
 // forEachCut runs a test under each limit of 10,000 bytes that cuts a response.
-func forEachCut(t *testing.T, test func(*testing.T, *fixture)) {
+func forEachCut(t *testing.T, test func(*testing.T, *Fixture)) {
 	budget := policy.Budget{Fetch: 10_000}
 	for name, p := range map[string]*policy.Policy{
 		"quota": {}, "fetch.max.bytes": {},
-		"pool":       floodPool(tenant.Limits{Rates: budget}),
+		"pool":       FloodPool(tenant.Limits{Rates: budget}),
 		"total":      {Broker: budget},
 		"topic rule": {Topics: []policy.Topic{{Name: "t", Budget: budget}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t, func(s *setup) {
+				r := NewFixture(t, func(s *Setup) {
 					if name == "fetch.max.bytes" {
-						s.properties = map[string]string{name: "10000"}
+						s.Properties = map[string]string{name: "10000"}
 					}
 				})
 				if name == "quota" {
-					r.limit(0, budget.Fetch)
+					r.Limit(0, budget.Fetch)
 				}
 				r.Quotas.SetPolicy(p)
 				test(t, r)
@@ -54,13 +55,13 @@ func forEachCut(t *testing.T, test func(*testing.T, *fixture)) {
 func TestCutResponsesServeEachPartitionInTurn(t *testing.T) {
 	for _, style := range fetchStyles {
 		t.Run(style, func(t *testing.T) {
-			forEachCut(t, func(t *testing.T, r *fixture) {
-				r.commit(metadata.GroupConfigsSet{Group: "g", Configs: map[string]string{"share.auto.offset.reset": "earliest"}})
-				logs, p := r.backlog(4, 12_000), r.connectWithID("flood")
-				fetch := r.fetcher(p, style, logs)
+			forEachCut(t, func(t *testing.T, r *Fixture) {
+				r.Commit(metadata.GroupConfigsSet{Group: "g", Configs: map[string]string{"share.auto.offset.reset": "earliest"}})
+				logs, p := backlog(r, 4, 12_000), r.ConnectWithID("flood")
+				fetch := fetcher(r, p, style, logs)
 				for round := range 5 {
 					var counts [4]int
-					for served := 0; served < len(logs); sitOut(p.last.Mute) {
+					for served := 0; served < len(logs); SitOut(p.Last.Mute) {
 						got, _ := fetch()
 						for k := range got {
 							counts[k.Partition]++
@@ -77,10 +78,10 @@ func TestCutResponsesServeEachPartitionInTurn(t *testing.T) {
 }
 
 func TestReconnectingConsumerReadsEveryPartition(t *testing.T) {
-	forEachCut(t, func(t *testing.T, r *fixture) {
-		logs, seen := r.backlog(4, 12_000), map[int32]bool{}
+	forEachCut(t, func(t *testing.T, r *Fixture) {
+		logs, seen := backlog(r, 4, 12_000), map[int32]bool{}
 		for range 100 {
-			got, _ := r.fetcher(r.connectWithID("flood"), "fixed", logs)()
+			got, _ := fetcher(r, r.ConnectWithID("flood"), "fixed", logs)()
 			for k := range got {
 				seen[k.Partition] = true
 			}
@@ -93,16 +94,16 @@ func TestReconnectingConsumerReadsEveryPartition(t *testing.T) {
 }
 
 func TestOwnMaxBytesKeepsTheOrderOfTheRequest(t *testing.T) {
-	forEachCut(t, func(t *testing.T, r *fixture) {
-		logs, p := r.backlog(4, 3000), r.connectWithID("flood")
+	forEachCut(t, func(t *testing.T, r *Fixture) {
+		logs, p := backlog(r, 4, 3000), r.ConnectWithID("flood")
 		req := fetchOfLogs(logs)
-		p.send(kafka.KeyFetch, 13, req) // is cut
+		p.Send(kafka.KeyFetch, 13, req) // is cut
 		req.MaxBytes = 4000
 		for i := range 10 {
-			sitOut(p.last.Mute)
+			SitOut(p.Last.Mute)
 			time.Sleep(2 * time.Second)
-			got := deliveredIn(p.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse))
-			if i > 0 && (len(got) != 1 || got[logs[0].key()] == 0) {
+			got := deliveredIn(p.Send(kafka.KeyFetch, 13, req).Message.(*message.FetchResponse))
+			if i > 0 && (len(got) != 1 || got[logs[0].Key()] == 0) {
 				t.Fatalf("fetch %d: got %v, want only the first partition", i, got)
 			}
 		}
@@ -110,16 +111,16 @@ func TestOwnMaxBytesKeepsTheOrderOfTheRequest(t *testing.T) {
 }
 
 func TestShareFetchDoesNotPassOverALargeBatch(t *testing.T) {
-	runShare(t, func(t *testing.T, r *shareFixture) {
-		var logs []progressLog
-		topic := r.topic("u", 3)
+	runShare(t, func(t *testing.T, r *ShareFixture) {
+		var logs []ProgressLog
+		topic := r.Topic("u", 3)
 		for index, size := range []int{6000, 6000, 200} {
-			logs = append(logs, progressLog{topic, int32(index), size})
-			r.appendTo(logs[index], 2)
+			logs = append(logs, ProgressLog{Topic: topic, Index: int32(index), Batch: size})
+			r.AppendTo(logs[index], 2)
 		}
-		r.limit(0, 10_000)
-		p := r.connect(plainListener)
-		fetch, counts := r.fetcher(p, "share", logs), [3]int{}
+		r.Limit(0, 10_000)
+		p := r.Connect(PlainListener)
+		fetch, counts := fetcher(r.Fixture, p, "share", logs), [3]int{}
 		for range 12 {
 			got, _ := fetch()
 			for k := range got {
@@ -137,12 +138,12 @@ func TestTurnsAreBounded(t *testing.T) {
 	var inBroker atomic.Int64
 	for others, most := range map[int64]int{0: fetch.MaxTurns, fetch.MaxBrokerTurns: fetch.OwnTurns} {
 		inBroker.Store(others)
-		turns := fetch.FetchTurns{InBroker: &inBroker}
+		turns := fetch.NewTurns(&inBroker)
 		turns.NoteResponse(true, time.Now())
 		for i := range fetch.MaxTurns + 100 {
 			turns.MoveLast(fetch.TurnKeyOf(fmt.Sprint(i), 0))
-			if len(turns.Last) > most {
-				t.Fatalf("got %d turns, want at most %d", len(turns.Last), most)
+			if turns.Len() > most {
+				t.Fatalf("got %d turns, want at most %d", turns.Len(), most)
 			}
 		}
 		turns.NoteResponse(false, time.Now().Add(2*fetch.TurnsKept))
@@ -150,12 +151,12 @@ func TestTurnsAreBounded(t *testing.T) {
 			t.Errorf("got active = %v and %d turns in the broker, want false and %d", turns.Active(), inBroker.Load(), others)
 		}
 	}
-	r := newFixture(t, func(s *setup) { s.properties = map[string]string{"fetch.max.bytes": "20000"} })
-	p := r.connect(plainListener)
-	r.fetcher(p, "fixed", r.backlog(50, 100))()
-	held := r.Fetch.TurnCount.Load()
-	p.session.End()
-	if left := r.Fetch.TurnCount.Load(); held == 0 || left != 0 {
+	r := NewFixture(t, func(s *Setup) { s.Properties = map[string]string{"fetch.max.bytes": "20000"} })
+	p := r.Connect(PlainListener)
+	fetcher(r, p, "fixed", backlog(r, 50, 100))()
+	held := r.Fetch.TurnCount()
+	p.Session.End()
+	if left := r.Fetch.TurnCount(); held == 0 || left != 0 {
 		t.Errorf("got %d turns before and %d after the disconnect, want some and 0", held, left)
 	}
 }

@@ -1,4 +1,4 @@
-package handlers
+package fetch_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/storagetest"
@@ -14,7 +15,7 @@ import (
 
 // brodFetch returns the default request of brod, which sends version 10.
 func brodFetch(topic string) *message.FetchRequest {
-	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
+	req := FetchFrom(topic, kafka.TopicID{}, 0, 0)
 	req.MinBytes = 0
 	req.MaxWaitMs = 10_000
 	return req
@@ -22,7 +23,7 @@ func brodFetch(topic string) *message.FetchRequest {
 
 // kafkaExFetch returns the default request of KafkaEx 1.1.0, which sends version 11.
 func kafkaExFetch(topic string) *message.FetchRequest {
-	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
+	req := FetchFrom(topic, kafka.TopicID{}, 0, 0)
 	req.MaxWaitMs = 10
 	req.Topics[0].Partitions[0].LogStartOffset = 0
 	return req
@@ -37,14 +38,14 @@ type fetchOutcome struct {
 	took       time.Duration
 }
 
-func (p *peer) expectFetch(what string, version int16, req *message.FetchRequest, want fetchOutcome) {
-	p.t.Helper()
+func expectFetch(p *Peer, what string, version int16, req *message.FetchRequest, want fetchOutcome) {
+	p.T.Helper()
 	start := time.Now()
-	reply := p.send(kafka.KeyFetch, version, req)
-	resp := reply.message.(*message.FetchResponse)
+	reply := p.Send(kafka.KeyFetch, version, req)
+	resp := reply.Message.(*message.FetchResponse)
 	got := fetchOutcome{len(resp.Responses), len(deliveredIn(resp)) > 0, resp.ThrottleTimeMs, reply.Mute != nil, time.Since(start)}
 	if got != want {
-		p.t.Errorf("%s: got %+v, want %+v", what, got, want)
+		p.T.Errorf("%s: got %+v, want %+v", what, got, want)
 	}
 	if reply.Mute != nil {
 		reply.Mute.Done()
@@ -53,24 +54,24 @@ func (p *peer) expectFetch(what string, version int16, req *message.FetchRequest
 
 func TestFetchWaitsForItsDownloadWhateverMinBytes(t *testing.T) {
 	for minBytes := range int32(2) {
-		withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-			p, req := r.connect(plainListener), brodFetch("t")
-			p.expectFetch("empty log", 10, req, fetchOutcome{topics: 1})
-			p.produce(12, "t", kafka.TopicID{}, batch("a"))
-			f.cold = true
+		WithRemote(t, storagetest.Fault{}, func(t *testing.T, r *Fixture, f *FakeRemote) {
+			p, req := r.Connect(PlainListener), brodFetch("t")
+			expectFetch(p, "empty log", 10, req, fetchOutcome{topics: 1})
+			p.Produce(12, "t", kafka.TopicID{}, Batch("a"))
+			f.Cold = true
 			req.MinBytes, req.MaxWaitMs = minBytes, 700
-			p.expectFetch("first", 10, req, fetchOutcome{throttleMs: 1, took: 700 * time.Millisecond})
-			p.expectFetch("second", 10, req, fetchOutcome{topics: 1, hasRecords: true, took: 300 * time.Millisecond})
+			expectFetch(p, "first", 10, req, fetchOutcome{throttleMs: 1, took: 700 * time.Millisecond})
+			expectFetch(p, "second", 10, req, fetchOutcome{topics: 1, hasRecords: true, took: 300 * time.Millisecond})
 		})
 	}
 }
 
 func TestKafkaExGetsItsPartitionDuringADownload(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		p := r.connect(plainListener)
-		p.produce(12, "t", kafka.TopicID{}, batch("a"))
-		f.cold = true
-		p.expectFetch("cold", 11, kafkaExFetch("t"), fetchOutcome{topics: 1, took: 10 * time.Millisecond})
+	WithRemote(t, storagetest.Fault{}, func(t *testing.T, r *Fixture, f *FakeRemote) {
+		p := r.Connect(PlainListener)
+		p.Produce(12, "t", kafka.TopicID{}, Batch("a"))
+		f.Cold = true
+		expectFetch(p, "cold", 11, kafkaExFetch("t"), fetchOutcome{topics: 1, took: 10 * time.Millisecond})
 	})
 }
 
@@ -80,9 +81,9 @@ func TestOnlyKafkaExGetsItsPartitionInDebt(t *testing.T) {
 		change(req)
 		return req
 	}
-	limits := map[string]func(*fixture){
-		"quota": func(r *fixture) { r.set(entry("user", kafka.ConsumerByteRate, 1000.0)) },
-		"pool": func(r *fixture) {
+	limits := map[string]func(*Fixture){
+		"quota": func(r *Fixture) { r.Set(Entry("user", kafka.ConsumerByteRate, 1000.0)) },
+		"pool": func(r *Fixture) {
 			pool := policy.Pool{Name: "all", Users: []policy.Pattern{"*"}, Limits: tenant.DefaultLimits()}
 			pool.Fetch = 1000
 			r.Quotas.SetPolicy(&policy.Policy{Pools: []policy.Pool{pool}})
@@ -104,18 +105,18 @@ func TestOnlyKafkaExGetsItsPartitionInDebt(t *testing.T) {
 		} {
 			t.Run(limit+"/"+c.name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := newFixture(t, withKafkaModel)
-					r.topic("t", 1)
-					r.topic("idle", 1)
-					r.connect(plainListener).produce(12, "t", kafka.TopicID{}, sized(20_000))
+					r := NewFixture(t, WithKafkaModel)
+					r.Topic("t", 1)
+					r.Topic("idle", 1)
+					r.Connect(PlainListener).Produce(12, "t", kafka.TopicID{}, Sized(20_000))
 					set(r)
-					first := r.connect(plainListener).send(kafka.KeyFetch, 11, kafkaExFetch("t"))
+					first := r.Connect(PlainListener).Send(kafka.KeyFetch, 11, kafkaExFetch("t"))
 					if first.Mute == nil {
 						t.Fatal("the first fetch left no debt")
 					}
 					first.Mute.Done()
-					reply := r.connect(plainListener).send(kafka.KeyFetch, c.version, c.req)
-					resp := reply.message.(*message.FetchResponse)
+					reply := r.Connect(PlainListener).Send(kafka.KeyFetch, c.version, c.req)
+					resp := reply.Message.(*message.FetchResponse)
 					if reply.Mute == nil || resp.ThrottleTimeMs < 1000 || len(resp.Responses) != c.topics {
 						t.Fatalf("got %+v, want %d topics, a throttle time and a muted connection", resp, c.topics)
 					}
@@ -132,24 +133,24 @@ func TestOnlyKafkaExGetsItsPartitionInDebt(t *testing.T) {
 }
 
 func TestFetchShowsATrueGap(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
-		p := r.connect(plainListener)
-		p.produce(12, "t", kafka.TopicID{}, batch("a"))
-		f.gap = true
-		p.expectFetch("gap", 10, brodFetch("t"), fetchOutcome{topics: 1})
+	WithRemote(t, storagetest.Fault{}, func(t *testing.T, r *Fixture, f *FakeRemote) {
+		p := r.Connect(PlainListener)
+		p.Produce(12, "t", kafka.TopicID{}, Batch("a"))
+		f.Gap = true
+		expectFetch(p, "gap", 10, brodFetch("t"), fetchOutcome{topics: 1})
 	})
 }
 
 func TestTopicRuleShowsNoFalseGap(t *testing.T) {
-	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, _ *fakeRemote) {
+	WithRemote(t, storagetest.Fault{}, func(t *testing.T, r *Fixture, _ *FakeRemote) {
 		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "t", Fetch: 1000}}})
-		r.topic("idle", 1)
-		r.topic("full", 1)
-		p, records := r.connect(plainListener), sized(20_000)
-		p.produce(12, "t", kafka.TopicID{}, records)
-		p.produce(12, "full", kafka.TopicID{}, batch("a"))
+		r.Topic("idle", 1)
+		r.Topic("full", 1)
+		p, records := r.Connect(PlainListener), Sized(20_000)
+		p.Produce(12, "t", kafka.TopicID{}, records)
+		p.Produce(12, "full", kafka.TopicID{}, Batch("a"))
 		debt := int32(len(records) - 1000)
-		p.expectFetch("first", 10, brodFetch("t"), fetchOutcome{topics: 1, hasRecords: true, throttleMs: debt, muted: true})
+		expectFetch(p, "first", 10, brodFetch("t"), fetchOutcome{topics: 1, hasRecords: true, throttleMs: debt, muted: true})
 
 		beside := func(topic string) *message.FetchRequest {
 			req := brodFetch("t")
@@ -173,8 +174,8 @@ func TestTopicRuleShowsNoFalseGap(t *testing.T) {
 			{"KafkaEx", 11, kafkaExFetch("t"), fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
 			{"kafka-go's Client", 11, client, fetchOutcome{topics: 1, throttleMs: debt, muted: true}},
 		} {
-			p.expectFetch(c.name, c.version, c.req, c.want)
-			r.connect(plainListener).expectFetch(c.name+", new connection", c.version, c.req, c.want)
+			expectFetch(p, c.name, c.version, c.req, c.want)
+			expectFetch(r.Connect(PlainListener), c.name+", new connection", c.version, c.req, c.want)
 		}
 	})
 }

@@ -1,6 +1,7 @@
-package handlers
+package groupapi_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -10,42 +11,23 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/cluster"
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/server"
 )
-
-// joinRequest returns the JoinGroup request of a consumer of the topic "orders".
-func joinRequest(name, id string) *message.JoinGroupRequest {
-	return &message.JoinGroupRequest{GroupID: name, MemberID: id, SessionTimeoutMs: 10000, RebalanceTimeoutMs: 60000, ProtocolType: "consumer",
-		Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("\x00\x01\x00\x00\x00\x01\x00\x06orders\xff\xff\xff\xff")}}}
-}
-
-// newMember joins a group, retrying once on MEMBER_ID_REQUIRED.
-func (p *peer) newMember(version int16, req *message.JoinGroupRequest) *message.JoinGroupResponse {
-	p.t.Helper()
-	resp := p.send(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
-	if resp.ErrorCode != kafka.MemberIDRequired {
-		return resp
-	}
-	if version < 4 || resp.GenerationID != -1 || !strings.HasPrefix(resp.MemberID, p.clientID+"-") {
-		p.t.Errorf("v%d: %+v", version, resp)
-	}
-	req.MemberID = resp.MemberID
-	return p.send(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
-}
 
 // TestGroupLifecycle takes one member from joining to leaving, in each API version.
 func TestGroupLifecycle(t *testing.T) {
 	for level := range int16(10) {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			r := newFixture(t)
-			r.topic("orders", 3)
-			j := &groupClient{peer: r.connect(plainListener), level: level}
-			joined := j.newMember(j.version(kafka.KeyJoinGroup), joinRequest("g", ""))
-			if joined.ErrorCode != 0 || joined.GenerationID != 1 || joined.Leader != joined.MemberID || len(joined.Members) != 1 || deref(joined.ProtocolName) != "range" {
+			r := NewFixture(t)
+			r.Topic("orders", 3)
+			j := &groupClient{Peer: r.Connect(PlainListener), level: level}
+			joined := j.NewMember(j.version(kafka.KeyJoinGroup), JoinRequest("g", ""))
+			if joined.ErrorCode != 0 || joined.GenerationID != 1 || joined.Leader != joined.MemberID || len(joined.Members) != 1 || Deref(joined.ProtocolName) != "range" {
 				t.Fatalf("%+v", joined)
 			}
 			j.syncAndHeartbeat(joined.MemberID)
@@ -58,7 +40,7 @@ func TestGroupLifecycle(t *testing.T) {
 
 // groupClient uses the version of each API that is closest to level.
 type groupClient struct {
-	*peer
+	*Peer
 	level int16
 }
 
@@ -68,26 +50,26 @@ func (j *groupClient) version(key kafka.APIKey) int16 {
 }
 
 func (j *groupClient) do(key kafka.APIKey, req codec.Message) codec.Message {
-	j.t.Helper()
-	return j.send(key, j.version(key), req).message
+	j.T.Helper()
+	return j.Send(key, j.version(key), req).Message
 }
 
 func (j *groupClient) syncAndHeartbeat(id string) {
-	j.t.Helper()
+	j.T.Helper()
 	s := &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id, ProtocolType: new("consumer"), ProtocolName: new("range"),
 		Assignments: []message.SyncGroupAssignment{{MemberID: id, Assignment: []byte("all")}}}
 	if got := j.do(kafka.KeySyncGroup, s).(*message.SyncGroupResponse); got.ErrorCode != 0 || string(got.Assignment) != "all" {
-		j.t.Errorf("sync: %+v", got)
+		j.T.Errorf("sync: %+v", got)
 	}
 	for generation, want := range map[int32]kafka.Code{1: 0, 2: kafka.IllegalGeneration} {
 		if got := j.do(kafka.KeyHeartbeat, &message.HeartbeatRequest{GroupID: "g", GenerationID: generation, MemberID: id}).(*message.HeartbeatResponse); got.ErrorCode != want {
-			j.t.Errorf("heartbeat of generation %d: %s", generation, got.ErrorCode)
+			j.T.Errorf("heartbeat of generation %d: %s", generation, got.ErrorCode)
 		}
 	}
 }
 
 func (j *groupClient) commitAndFetch(id string) {
-	j.t.Helper()
+	j.T.Helper()
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id, RetentionTimeMs: -1, Topics: []message.OffsetCommitTopic{
 		{Name: "orders", Partitions: []message.OffsetCommitPartition{{PartitionIndex: 1, CommittedOffset: 7, CommittedLeaderEpoch: 0, CommittedMetadata: new("note")},
 			{PartitionIndex: 3}, {PartitionIndex: 0, CommittedMetadata: new(strings.Repeat("x", 4097))}, {PartitionIndex: 2, CommittedOffset: 5}}},
@@ -97,22 +79,22 @@ func (j *groupClient) commitAndFetch(id string) {
 		{PartitionIndex: 3, ErrorCode: kafka.UnknownTopicOrPartition}, {ErrorCode: kafka.OffsetMetadataTooLarge}, {PartitionIndex: 2}}},
 		{Name: "nope", Partitions: []message.OffsetCommitResponsePartition{{ErrorCode: kafka.UnknownTopicOrPartition}}}}
 	if diff := cmp.Diff(want, got.Topics); diff != "" {
-		j.t.Error(diff)
+		j.T.Error(diff)
 	}
 	requested := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{1, 0, 9}}, {Name: "nope", PartitionIndexes: []int32{0}}}
 	if got, want := j.fetchOffsets("g", requested), "orders/1:7 note orders/0:-1  orders/9:-1  nope/0:-1 "; got != want {
-		j.t.Errorf("got %q, want %q", got, want)
+		j.T.Errorf("got %q, want %q", got, want)
 	}
 	if j.version(kafka.KeyOffsetFetch) >= 2 {
 		if got, want := j.fetchOffsets("g", nil), "orders/1:7 note orders/2:5 "; got != want {
-			j.t.Errorf("got %q, want %q", got, want)
+			j.T.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
 // fetchOffsets returns the committed offsets as text.
 func (j *groupClient) fetchOffsets(name string, requested []message.OffsetFetchTopic) string {
-	j.t.Helper()
+	j.T.Helper()
 	req := &message.OffsetFetchRequest{GroupID: name, Topics: requested, Groups: []message.OffsetFetchGroup{{GroupID: name, MemberEpoch: -1, Topics: requested}}}
 	resp := j.do(kafka.KeyOffsetFetch, req).(*message.OffsetFetchResponse)
 	topics, code := resp.Topics, resp.ErrorCode
@@ -125,7 +107,7 @@ func (j *groupClient) fetchOffsets(name string, requested []message.OffsetFetchT
 	var parts []string
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			parts = append(parts, fmt.Sprintf("%s/%d:%d %s", t.Name, p.PartitionIndex, p.CommittedOffset, deref(p.Metadata)))
+			parts = append(parts, fmt.Sprintf("%s/%d:%d %s", t.Name, p.PartitionIndex, p.CommittedOffset, Deref(p.Metadata)))
 		}
 	}
 	return strings.Join(parts, " ")
@@ -133,82 +115,59 @@ func (j *groupClient) fetchOffsets(name string, requested []message.OffsetFetchT
 
 // checkAdminAPIs checks DescribeGroups, ListGroups and OffsetDelete on the stable group.
 func (j *groupClient) checkAdminAPIs() {
-	j.t.Helper()
+	j.T.Helper()
 	got := j.do(kafka.KeyDescribeGroups, &message.DescribeGroupsRequest{Groups: []string{"g", "nope"}, IncludeAuthorizedOperations: true}).(*message.DescribeGroupsResponse)
 	g, nope := got.Groups[0], got.Groups[1]
 	if g.ErrorCode != 0 || g.GroupState != "Stable" || g.ProtocolType != "consumer" || g.ProtocolData != "range" || len(g.Members) != 1 ||
 		g.Members[0].ClientID != "tester" || g.Members[0].ClientHost != "/10.0.0.7" || string(g.Members[0].MemberAssignment) != "all" {
-		j.t.Errorf("%+v", g)
+		j.T.Errorf("%+v", g)
 	}
 	version := j.version(kafka.KeyDescribeGroups)
 	if version >= 3 && g.AuthorizedOperations != 3400 {
-		j.t.Errorf("operations %d", g.AuthorizedOperations)
+		j.T.Errorf("operations %d", g.AuthorizedOperations)
 	}
 	if nope.GroupState != "Dead" || (nope.ErrorCode == kafka.GroupIDNotFound) != (version >= 6) {
-		j.t.Errorf("%+v", nope)
+		j.T.Errorf("%+v", nope)
 	}
 	list := j.do(kafka.KeyListGroups, new(message.ListGroupsRequest)).(*message.ListGroupsResponse)
 	if list.ErrorCode != 0 || len(list.Groups) != 1 || list.Groups[0].GroupID != "g" || list.Groups[0].ProtocolType != "consumer" {
-		j.t.Errorf("%+v", list)
+		j.T.Errorf("%+v", list)
 	}
 	drop := &message.OffsetDeleteRequest{GroupID: "g", Topics: []message.OffsetDeleteTopic{{Name: "orders", Partitions: make([]message.OffsetDeletePartition, 1)}}}
 	if got := j.do(kafka.KeyOffsetDelete, drop).(*message.OffsetDeleteResponse); got.ErrorCode != 0 || got.Topics[0].Partitions[0].ErrorCode != kafka.GroupSubscribedToTopic {
-		j.t.Errorf("%+v", got)
+		j.T.Errorf("%+v", got)
 	}
 }
 
 func (j *groupClient) leaveAndDelete(id string) {
-	j.t.Helper()
+	j.T.Helper()
 	remove := func() kafka.Code {
 		return j.do(kafka.KeyDeleteGroups, &message.DeleteGroupsRequest{GroupsNames: []string{"g"}}).(*message.DeleteGroupsResponse).Results[0].ErrorCode
 	}
 	if got := remove(); got != kafka.NonEmptyGroup {
-		j.t.Errorf("delete: %s", got)
+		j.T.Errorf("delete: %s", got)
 	}
 	left := j.do(kafka.KeyLeaveGroup, &message.LeaveGroupRequest{GroupID: "g", MemberID: id, Members: []message.LeaveGroupMember{{MemberID: id}, {GroupInstanceID: new("none")}}}).(*message.LeaveGroupResponse)
 	if left.ErrorCode != 0 {
-		j.t.Errorf("%+v", left)
+		j.T.Errorf("%+v", left)
 	}
 	if j.version(kafka.KeyLeaveGroup) >= 3 && (left.Members[0].ErrorCode != 0 || left.Members[1].ErrorCode != kafka.UnknownMemberID) {
-		j.t.Errorf("%+v", left)
+		j.T.Errorf("%+v", left)
 	}
 	if got := remove(); got != kafka.NoError {
-		j.t.Errorf("delete: %s", got)
+		j.T.Errorf("delete: %s", got)
 	}
 	if got := remove(); got != kafka.GroupIDNotFound {
-		j.t.Errorf("delete: %s", got)
-	}
-}
-
-func TestFindCoordinator(t *testing.T) {
-	p := newFixture(t).connect(plainListener)
-	for version := range int16(7) {
-		for kind, want := range map[cluster.CoordinatorType]kafka.Code{cluster.GroupCoordinator: 0, cluster.TransactionCoordinator: 0, cluster.ShareCoordinator: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
-			if version == 0 && kind != cluster.GroupCoordinator {
-				continue
-			}
-			var resp message.FindCoordinatorResponse
-			p.get(kafka.KeyFindCoordinator, version, &message.FindCoordinatorRequest{Key: "a", KeyType: int8(kind), CoordinatorKeys: []string{"a", ""}}, &resp)
-			responses := resp.Coordinators
-			if version < 4 {
-				responses = []message.FindCoordinatorResponseCoordinator{{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}}
-			}
-			for _, a := range responses {
-				found := a.NodeID == 1 && a.Host == "inside" && a.Port == 9092
-				if a.ErrorCode != want || found != (want == 0) {
-					t.Errorf("v%d, type %d: %+v", version, kind, a)
-				}
-			}
-		}
+		j.T.Errorf("delete: %s", got)
 	}
 }
 
 func TestListGroupsFilters(t *testing.T) {
-	r := newFixture(t)
-	r.topic("orders", 1)
-	p := r.connect(plainListener)
-	p.newMember(0, joinRequest("joining", ""))
-	p.send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "empty", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
+	r := NewFixture(t)
+	r.Topic("orders", 1)
+	p := r.Connect(PlainListener)
+	p.NewMember(0, JoinRequest("joining", ""))
+	p.Send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "empty", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 		Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
 	for _, tt := range []struct {
 		states, types []string
@@ -221,7 +180,7 @@ func TestListGroupsFilters(t *testing.T) {
 		{nil, []string{"consumer", "classic"}, "empty//Empty/classic joining/consumer/CompletingRebalance/classic"},
 	} {
 		var resp message.ListGroupsResponse
-		p.get(kafka.KeyListGroups, 5, &message.ListGroupsRequest{StatesFilter: tt.states, TypesFilter: tt.types}, &resp)
+		p.Get(kafka.KeyListGroups, 5, &message.ListGroupsRequest{StatesFilter: tt.states, TypesFilter: tt.types}, &resp)
 		var parts []string
 		for _, g := range resp.Groups {
 			parts = append(parts, fmt.Sprintf("%s/%s/%s/%s", g.GroupID, g.ProtocolType, g.GroupState, g.GroupType))
@@ -235,14 +194,14 @@ func TestListGroupsFilters(t *testing.T) {
 // A join waits for the other members. A disconnect ends the wait but not the membership.
 func TestJoinWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		a := r.connect(plainListener).newMember(0, joinRequest("g", ""))
-		p := r.connect(plainListener)
+		r := NewFixture(t)
+		a := r.Connect(PlainListener).NewMember(0, JoinRequest("g", ""))
+		p := r.Connect(PlainListener)
 		ctx, cancel := context.WithCancel(context.Background())
-		p.ctx = ctx
+		p.Ctx = ctx
 		failed := make(chan error)
 		go func() {
-			_, err := p.try(kafka.KeyJoinGroup, 0, joinRequest("g", ""))
+			_, err := p.Try(kafka.KeyJoinGroup, 0, JoinRequest("g", ""))
 			failed <- err
 		}()
 		synctest.Wait()
@@ -250,14 +209,14 @@ func TestJoinWaits(t *testing.T) {
 		if err := <-failed; err == nil {
 			t.Error("join succeeded after a disconnect, want an error")
 		}
-		d, _ := r.groups.Describe(t.Context(), "g")
+		d, _ := r.Coordinator.Describe(t.Context(), "g")
 		if len(d.Members) != 2 {
 			t.Errorf("%+v", d)
 		}
 		again := make(chan *message.JoinGroupResponse)
-		go func() { again <- r.connect(plainListener).newMember(0, joinRequest("g", d.Members[1].ID)) }()
+		go func() { again <- r.Connect(PlainListener).NewMember(0, JoinRequest("g", d.Members[1].ID)) }()
 		synctest.Wait()
-		if got := r.connect(plainListener).newMember(0, joinRequest("g", a.MemberID)); got.GenerationID != 2 || len(got.Members) != 2 {
+		if got := r.Connect(PlainListener).NewMember(0, JoinRequest("g", a.MemberID)); got.GenerationID != 2 || len(got.Members) != 2 {
 			t.Errorf("%+v", got)
 		}
 		if got := <-again; got.GenerationID != 2 || got.Leader != a.MemberID || len(got.Members) != 0 {
@@ -268,7 +227,7 @@ func TestJoinWaits(t *testing.T) {
 
 func TestSyncGroupV5RequiresProtocol(t *testing.T) {
 	var resp message.SyncGroupResponse
-	newFixture(t).connect(plainListener).get(kafka.KeySyncGroup, 5, &message.SyncGroupRequest{GroupID: "g", MemberID: "nobody"}, &resp)
+	NewFixture(t).Connect(PlainListener).Get(kafka.KeySyncGroup, 5, &message.SyncGroupRequest{GroupID: "g", MemberID: "nobody"}, &resp)
 	if resp.ErrorCode != kafka.InconsistentGroupProtocol {
 		t.Error(resp.ErrorCode)
 	}
@@ -276,14 +235,14 @@ func TestSyncGroupV5RequiresProtocol(t *testing.T) {
 
 // A recreated topic has no offsets, even if the coordinator missed the deletion.
 func TestRecreatedTopicHasNoOffsets(t *testing.T) {
-	r := newFixture(t)
-	j := &groupClient{peer: r.connect(plainListener), level: 9}
-	old := r.topic("orders", 1)
+	r := NewFixture(t)
+	j := &groupClient{Peer: r.Connect(PlainListener), level: 9}
+	old := r.Topic("orders", 1)
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, Topics: []message.OffsetCommitTopic{
 		{Name: "orders", Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}}}}}
 	j.do(kafka.KeyOffsetCommit, commit)
-	r.commit(metadata.TopicDeleted{ID: old.ID})
-	r.topic("orders", 1)
+	r.Commit(metadata.TopicDeleted{ID: old.ID})
+	r.Topic("orders", 1)
 	if got := j.fetchOffsets("g", []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{0}}}); got != "orders/0:-1 " {
 		t.Error(got)
 	}
@@ -294,15 +253,15 @@ func TestRecreatedTopicHasNoOffsets(t *testing.T) {
 
 // From v10, offset requests use topic IDs. Unknown and unauthorized IDs are errors.
 func TestOffsetsByTopicID(t *testing.T) {
-	r := newFixture(t, withACLs)
-	mine, orders, unknown := r.topic("mine", 2).ID, r.topic("orders", 1).ID, kafka.TopicID{9}
-	admin, alice := r.connectAs("admin"), r.connectAs("alice")
-	createACLs(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
+	r := NewFixture(t, WithACLs)
+	mine, orders, unknown := r.Topic("mine", 2).ID, r.Topic("orders", 1).ID, kafka.TopicID{9}
+	admin, alice := r.ConnectAs("admin"), r.ConnectAs("alice")
+	CreateACLs(admin, Rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), Rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1}
 	for _, id := range []kafka.TopicID{mine, orders, unknown, {}} {
 		commit.Topics = append(commit.Topics, message.OffsetCommitTopic{TopicID: id, Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}, {PartitionIndex: 5}}})
 	}
-	committed := alice.send(kafka.KeyOffsetCommit, 10, commit).message.(*message.OffsetCommitResponse)
+	committed := alice.Send(kafka.KeyOffsetCommit, 10, commit).Message.(*message.OffsetCommitResponse)
 	var got strings.Builder
 	for _, topic := range committed.Topics {
 		fmt.Fprintf(&got, "%s:%s,%s ", topic.TopicID, topic.Partitions[0].ErrorCode, topic.Partitions[1].ErrorCode)
@@ -312,16 +271,16 @@ func TestOffsetsByTopicID(t *testing.T) {
 	if got.String() != want {
 		t.Errorf("commit:\n%s, want\n%s", got.String(), want)
 	}
-	admin.send(kafka.KeyOffsetCommit, 10, commit)
+	admin.Send(kafka.KeyOffsetCommit, 10, commit)
 	for i, name := range []string{"mine", "orders"} { // names are stored too, because subscriptions use them
-		if got, err := r.groups.FetchAllOffsets(t.Context(), "g"); err != nil || len(got) != 2 || got[i].Name != name {
+		if got, err := r.Coordinator.FetchAllOffsets(t.Context(), "g"); err != nil || len(got) != 2 || got[i].Name != name {
 			t.Errorf("got committed offsets %+v", got)
 		}
 	}
-	all := alice.send(kafka.KeyOffsetFetch, 10, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1},
+	all := alice.Send(kafka.KeyOffsetFetch, 10, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1},
 		{GroupID: "g", MemberEpoch: -1, Topics: []message.OffsetFetchTopic{{TopicID: mine, PartitionIndexes: []int32{0, 1, 9}}, {TopicID: orders, PartitionIndexes: []int32{0}}, {TopicID: unknown, PartitionIndexes: []int32{0}}}}}})
 	got.Reset()
-	for _, g := range all.message.(*message.OffsetFetchResponse).Groups {
+	for _, g := range all.Message.(*message.OffsetFetchResponse).Groups {
 		for _, topic := range g.Topics {
 			for _, p := range topic.Partitions {
 				fmt.Fprintf(&got, "%s/%d:%d %s ", topic.TopicID, p.PartitionIndex, p.CommittedOffset, p.ErrorCode)
@@ -337,35 +296,35 @@ func TestOffsetsByTopicID(t *testing.T) {
 
 // Only authorization errors have a message, from v3.
 func TestDeleteGroupsErrorMessages(t *testing.T) {
-	r := newFixture(t, withACLs)
-	r.topic("orders", 1)
-	admin, alice := r.connectAs("admin"), r.connectAs("alice")
+	r := NewFixture(t, WithACLs)
+	r.Topic("orders", 1)
+	admin, alice := r.ConnectAs("admin"), r.ConnectAs("alice")
 	for version := range int16(4) {
-		admin.send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
+		admin.Send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 			Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
 		req := &message.DeleteGroupsRequest{GroupsNames: []string{"g", "nope"}}
-		denied := alice.send(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results[0]
-		if denied.ErrorCode != kafka.GroupAuthorizationFailed || (version >= 3) != strings.Contains(deref(denied.ErrorMessage), "User:alice") {
+		denied := alice.Send(kafka.KeyDeleteGroups, version, req).Message.(*message.DeleteGroupsResponse).Results[0]
+		if denied.ErrorCode != kafka.GroupAuthorizationFailed || (version >= 3) != strings.Contains(Deref(denied.ErrorMessage), "User:alice") {
 			t.Errorf("v%d: %+v", version, denied)
 		}
 		want := []message.DeleteGroupsResponseResult{{GroupID: "g"}, {GroupID: "nope", ErrorCode: kafka.GroupIDNotFound}}
-		if diff := cmp.Diff(want, admin.send(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results); diff != "" {
+		if diff := cmp.Diff(want, admin.Send(kafka.KeyDeleteGroups, version, req).Message.(*message.DeleteGroupsResponse).Results); diff != "" {
 			t.Errorf("v%d: %s", version, diff)
 		}
 	}
 }
 
 func TestDenialsHideGroupExistence(t *testing.T) {
-	r := newFixture(t, withACLs)
-	r.topic("orders", 1)
-	admin, alice := r.connectAs("admin"), r.connectAs("alice")
-	member := admin.newMember(3, joinRequest("exists", ""))
+	r := NewFixture(t, WithACLs)
+	r.Topic("orders", 1)
+	admin, alice := r.ConnectAs("admin"), r.ConnectAs("alice")
+	member := admin.NewMember(3, JoinRequest("exists", ""))
 	for key, request := range groupRequests(member.MemberID) {
 		api, _ := message.Lookup(key)
 		for version := api.Min; version <= api.Max; version++ {
 			var responses []string
 			for _, name := range []string{"exists", "absent"} {
-				response, err := alice.exchange(alice.frame(key, version, request(name)))
+				response, err := alice.Exchange(alice.Frame(key, version, request(name)))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -388,7 +347,7 @@ func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Messa
 		kafka.KeyFindCoordinator: func(name string) codec.Message {
 			return &message.FindCoordinatorRequest{Key: name, CoordinatorKeys: []string{name}}
 		},
-		kafka.KeyJoinGroup: func(name string) codec.Message { return joinRequest(name, "") },
+		kafka.KeyJoinGroup: func(name string) codec.Message { return JoinRequest(name, "") },
 		kafka.KeySyncGroup: func(name string) codec.Message {
 			return &message.SyncGroupRequest{GroupID: name, GenerationID: 1, MemberID: member, ProtocolType: new("consumer"), ProtocolName: new("range")}
 		},
@@ -421,12 +380,12 @@ func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Messa
 // Permission on a group does not grant access to the offsets of a topic, or reveal
 // whether the topic exists.
 func TestGroupTopicDenials(t *testing.T) {
-	r := newFixture(t, withACLs)
-	r.topic("orders", 1)
-	r.topic("mine", 1)
-	admin, alice := r.connectAs("admin"), &groupClient{r.connectAs("alice"), 9}
-	createACLs(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpDelete, kafka.ResourceGroup, "g"),
-		rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
+	r := NewFixture(t, WithACLs)
+	r.Topic("orders", 1)
+	r.Topic("mine", 1)
+	admin, alice := r.ConnectAs("admin"), &groupClient{r.ConnectAs("alice"), 9}
+	CreateACLs(admin, Rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), Rule("User:alice", kafka.OpDelete, kafka.ResourceGroup, "g"),
+		Rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
 	commit := func(p *groupClient) *message.OffsetCommitResponse {
 		req := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1}
 		for _, name := range []string{"orders", "absent", "mine"} {
@@ -471,13 +430,13 @@ func TestGroupTopicDenials(t *testing.T) {
 
 // Up to v4, the client can set the retention time of its offsets.
 func TestCommitRetention(t *testing.T) {
-	r := newFixture(t)
-	r.topic("orders", 1)
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	r.Topic("orders", 1)
+	p := r.Connect(PlainListener)
 	before := time.Now().UnixMilli()
-	p.send(kafka.KeyOffsetCommit, 4, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: 60000,
+	p.Send(kafka.KeyOffsetCommit, 4, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: 60000,
 		Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
-	topics, err := r.groups.FetchAllOffsets(t.Context(), "g")
+	topics, err := r.Coordinator.FetchAllOffsets(t.Context(), "g")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -485,4 +444,68 @@ func TestCommitRetention(t *testing.T) {
 	if kept.Expires < before+60000 || kept.Expires > time.Now().UnixMilli()+60000 {
 		t.Errorf("%+v", kept)
 	}
+}
+
+// begin starts a request that blocks, checks that its frame is released, and overwrites
+// the frame. finish waits for the response. It must run under synctest.
+func begin(p *Peer, key kafka.APIKey, version int16, req codec.Message) (finish func(resp codec.Message)) {
+	p.T.Helper()
+	frame := p.Frame(key, version, req)
+	r, served := &server.Request{Frame: frame, Received: time.Now()}, make(chan error, 1)
+	var wire bytes.Buffer
+	go func() {
+		response, err := p.Session.Serve(p.Ctx, r)
+		if err == nil {
+			_, err = response.Payload.WriteTo(&wire)
+			response.Payload.Release()
+		}
+		served <- err
+	}()
+	synctest.Wait()
+	if len(served) > 0 {
+		p.T.Fatalf("%s does not wait", key)
+	}
+	if r.Frame != nil {
+		p.T.Errorf("%s holds its frame while it waits", key)
+	}
+	copy(frame, bytes.Repeat([]byte{0xee}, len(frame)))
+	return func(resp codec.Message) {
+		if err := <-served; err != nil {
+			p.T.Fatal(err)
+		}
+		p.Read(wire.Bytes()[4:], key, version, resp)
+	}
+}
+
+func TestWaitingMembersReleaseFrames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewFixture(t)
+		first, second := r.Connect(PlainListener), r.Connect(PlainListener)
+		leader := first.NewMember(9, JoinRequest("g", "")).MemberID
+		requested := second.Send(kafka.KeyJoinGroup, 9, JoinRequest("g", "")).Message.(*message.JoinGroupResponse)
+		joining := begin(second, kafka.KeyJoinGroup, 9, JoinRequest("g", requested.MemberID))
+		led := first.NewMember(9, JoinRequest("g", leader))
+		var joined message.JoinGroupResponse
+		if joining(&joined); joined.ErrorCode != kafka.NoError || joined.GenerationID != led.GenerationID {
+			t.Fatalf("%+v", joined)
+		}
+		if len(led.Members) != 2 {
+			t.Fatalf("%+v", led)
+		}
+		for _, m := range led.Members {
+			if want := JoinRequest("g", "").Protocols[0].Metadata; !bytes.Equal(m.Metadata, want) {
+				t.Errorf("member %s has metadata %x, want %x", m.MemberID, m.Metadata, want)
+			}
+		}
+		sync := &message.SyncGroupRequest{GroupID: "g", GenerationID: led.GenerationID, MemberID: joined.MemberID,
+			ProtocolType: new("consumer"), ProtocolName: new("range")}
+		syncing := begin(second, kafka.KeySyncGroup, 5, sync)
+		sync.MemberID = leader
+		sync.Assignments = []message.SyncGroupAssignment{{MemberID: joined.MemberID, Assignment: []byte("partition 7")}}
+		first.Send(kafka.KeySyncGroup, 5, sync)
+		var synced message.SyncGroupResponse
+		if syncing(&synced); synced.ErrorCode != kafka.NoError || string(synced.Assignment) != "partition 7" {
+			t.Errorf("%+v", synced)
+		}
+	})
 }

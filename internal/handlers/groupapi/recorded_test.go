@@ -1,6 +1,10 @@
-package handlers
+package groupapi_test
 
-import "testing"
+import (
+	"testing"
+
+	. "kaasd/internal/handlers/handlerstest"
+)
 
 // unknownGroupRecordings are recorded requests about groups that do not exist. Some were
 // empty groups in Kafka, which does not affect the responses.
@@ -10,8 +14,8 @@ var unknownGroupRecordings = []string{
 }
 
 func TestUnknownGroupResponsesMatchKafka(t *testing.T) {
-	p := newFixture(t).connect(plainListener)
+	p := NewFixture(t).Connect(PlainListener)
 	for _, name := range unknownGroupRecordings {
-		compareRecorded(t, p, name)
+		CompareRecorded(t, p, name)
 	}
 }

@@ -1,4 +1,4 @@
-package handlers
+package handlerstest
 
 import (
 	"sync/atomic"
@@ -6,14 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/codec/message"
-	"kaasd/internal/group/offsetstopic"
-	"kaasd/internal/handlers/fetch"
-	"kaasd/internal/handlers/groupapi"
-	"kaasd/internal/kafka"
-	"kaasd/internal/partition"
-	"kaasd/internal/server"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/storagetest"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -40,12 +34,12 @@ func (f hangingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// withHungDisk runs test in virtual time on a real store, which has been fast until then.
-func withHungDisk(t *testing.T, test func(*testing.T, *fixture)) {
+// WithHungDisk runs test in virtual time on a real store, which has been fast until then.
+func WithHungDisk(t *testing.T, test func(*testing.T, *Fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &hangingDisk{FS: vfs.Memory()}
-		r := newFixture(t, onDisk(disk), func(s *setup) { s.flush = storage.FlushAlways })
-		r.commitOffset(r.topic("t", 1), "")
+		r := NewFixture(t, OnDisk(disk), func(s *Setup) { s.Flush = storage.FlushAlways })
+		r.CommitOffset(r.Topic("t", 1), "")
 		synctest.Wait()
 		disk.hangs.Store(true)
 		test(t, r)
@@ -54,34 +48,26 @@ func withHungDisk(t *testing.T, test func(*testing.T, *fixture)) {
 	})
 }
 
-func TestCommitFailsInTimeOnDiskThatWasFast(t *testing.T) {
-	withHungDisk(t, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
-		for range 2 { // the retry waits behind the first commit
-			var resp message.OffsetCommitResponse
-			wantDuration(t, groupapi.MaxCommitWait, func() { p.get(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 2), &resp) })
-			if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
-				t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
-			}
-		}
-		if got := p.committedOffset("g"); got != 2 {
-			t.Errorf("after the stall: got offset %d, want 2 from a coordinator that still runs", got)
-		}
-	})
-}
+// OnDisk stores the data in fs, which lets a test simulate a restart.
+func OnDisk(fs vfs.FS) func(*Setup) { return func(s *Setup) { s.FS = fs } }
 
-func TestOffsetsTopicFailsInTimeOnDiskThatWasFast(t *testing.T) {
-	withHungDisk(t, func(t *testing.T, r *fixture) {
-		committer := r.connect(plainListener)
-		frame := committer.frame(kafka.KeyOffsetCommit, 9, commitOf("g", "", -1, 2))
-		if _, err := committer.session.Serve(t.Context(), &server.Request{Frame: frame, Received: time.Now()}); err != nil {
-			t.Fatal(err)
-		}
-		wantDuration(t, fetch.OffsetsPartitionTimeout, func() {
-			got := r.connect(plainListener).listOffset(7, offsetstopic.Name, partition.Latest, -1)
-			if got.ErrorCode != kafka.NotLeaderOrFollower {
-				t.Errorf("got %s, want NOT_LEADER_OR_FOLLOWER", got.ErrorCode)
+// FlushTime is how long a sync of a slow log takes in tests.
+const FlushTime = 10 * time.Millisecond
+
+// WithSlowGroupLog runs test in virtual time, with the topic "t" and a group log whose commits take FlushTime.
+func WithSlowGroupLog(t *testing.T, test func(*Fixture, *storagetest.FaultyLog), opts ...func(*Setup)) {
+	synctest.Test(t, func(t *testing.T) {
+		var log *storagetest.FaultyLog
+		r := NewFixture(t, append(opts, func(s *Setup) {
+			s.WrapGroups = func(stored storage.Log) storage.Log {
+				log = storagetest.NewFaultyLog(stored)
+				return log
 			}
-		})
+		})...)
+		defer time.Sleep(time.Hour) // lets the last commit finish
+		defer r.RunGroups()()
+		r.Topic("t", 1)
+		log.Set(storagetest.Fault{Delay: FlushTime})
+		test(r, log)
 	})
 }

@@ -1,6 +1,6 @@
 //go:build !race
 
-package handlers
+package handlerstest
 
-// raceEnabled reports whether the race detector is enabled.
-const raceEnabled = false
+// RaceEnabled reports whether the race detector is enabled.
+const RaceEnabled = false

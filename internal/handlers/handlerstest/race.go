@@ -1,6 +1,6 @@
 //go:build race
 
-package handlers
+package handlerstest
 
-// raceEnabled reports whether the race detector is enabled.
-const raceEnabled = true
+// RaceEnabled reports whether the race detector is enabled.
+const RaceEnabled = true

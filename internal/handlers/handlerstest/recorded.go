@@ -1,4 +1,4 @@
-package handlers
+package handlerstest
 
 import (
 	"encoding/hex"
@@ -52,9 +52,9 @@ var recordings = sync.OnceValues(func() (map[string]recording, error) {
 	return all, nil
 })
 
-// compareRecorded replays a recorded request and compares the response with Kafka's,
+// CompareRecorded replays a recorded request and compares the response with Kafka's,
 // except for error messages and the fields in ignore.
-func compareRecorded(t *testing.T, p *peer, name string, ignore ...string) {
+func CompareRecorded(t *testing.T, p *Peer, name string, ignore ...string) {
 	t.Helper()
 	responses, err := recordings()
 	if err != nil {
@@ -67,7 +67,7 @@ func compareRecorded(t *testing.T, p *peer, name string, ignore ...string) {
 	}
 	key, version, _ := codec.PeekKey(recorded.request)
 	api, _ := message.Lookup(key)
-	response, err := p.exchange(recorded.request)
+	response, err := p.Exchange(recorded.request)
 	if err != nil {
 		t.Errorf("%s: %v", name, err)
 		return
@@ -91,3 +91,9 @@ func compareRecorded(t *testing.T, p *peer, name string, ignore ...string) {
 		t.Errorf("%s: response differs (-Kafka +kaasd): %s", name, diff)
 	}
 }
+
+// RecordedDir is the log directory of the Kafka broker whose responses were recorded.
+const RecordedDir = "/tmp/kraft-combined-logs"
+
+// InRecordedDir makes the fixture report RecordedDir.
+func InRecordedDir(s *Setup) { s.LogDir = RecordedDir }

@@ -1,97 +1,92 @@
-package handlers
+package handlerstest
 
 import (
 	"fmt"
 	"strings"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"kaasd/internal/codec/message"
+	"kaasd/internal/codec/record"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/quota/policy"
 )
 
-// shareFixture has the topic "t" and the share group "g", which starts at the earliest
+// ShareFixture has the topic "t" and the share group "g", which starts at the earliest
 // offset.
-type shareFixture struct {
-	*fixture
-	id kafka.TopicID
+type ShareFixture struct {
+	*Fixture
+	ID kafka.TopicID
 }
 
-// runShare runs a test in virtual time, with the coordinator's timers.
-func runShare(t *testing.T, test func(*testing.T, *shareFixture), opts ...func(*setup)) {
-	synctest.Test(t, func(t *testing.T) {
-		r := &shareFixture{fixture: newFixture(t, opts...)}
-		r.id = r.topic("t", 1).ID
-		r.configure("share.auto.offset.reset", "earliest")
-		go func() { _ = r.groups.Run(t.Context()) }()
-		test(t, r)
-	})
-}
-
-func (r *shareFixture) configure(name, value string) {
+// Configure replaces the configs of the group. Unless name says otherwise, it reads from the
+// earliest offset.
+func (r *ShareFixture) Configure(name, value string) {
 	configs := map[string]string{"share.auto.offset.reset": "earliest"}
 	configs[name] = value
-	r.commit(metadata.GroupConfigsSet{Group: "g", Configs: configs})
+	r.Commit(metadata.GroupConfigsSet{Group: "g", Configs: configs})
 }
 
-// produce appends one batch per argument, with one record per letter.
-func (r *shareFixture) produce(batches ...string) {
+// Produce appends one batch per argument, with one record per letter.
+func (r *ShareFixture) Produce(batches ...string) {
 	for _, b := range batches {
-		r.connect(plainListener).produce(13, "", r.id, batch(strings.Split(b, "")...))
+		r.Connect(PlainListener).Produce(13, "", r.ID, Batch(strings.Split(b, "")...))
 	}
 }
 
-// shareMember is a member of the group "g" with its own connection.
-type shareMember struct {
-	*peer
-	req message.ShareFetchRequest
+// ShareMember is a member of the group "g" with its own connection.
+type ShareMember struct {
+	*Peer
+	Req message.ShareFetchRequest
 }
 
-func (r *shareFixture) join(id string) *shareMember {
-	m := &shareMember{peer: r.connect(plainListener), req: message.ShareFetchRequest{
+// Join adds a member to the group, which fetches partition 0 of the topic.
+func (r *ShareFixture) Join(id string) *ShareMember {
+	m := &ShareMember{Peer: r.Connect(PlainListener), Req: message.ShareFetchRequest{
 		GroupID: new("g"), MemberID: &id, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500}}
-	m.add(r.id, 0)
-	if code := m.rejoin(); code != kafka.NoError {
-		r.t.Fatalf("join: %s", code)
+	m.Add(r.ID, 0)
+	if code := m.Rejoin(); code != kafka.NoError {
+		r.T.Fatalf("join: %s", code)
 	}
 	return m
 }
 
-func (m *shareMember) rejoin() kafka.Code {
+// Rejoin sends the heartbeat that joins the group.
+func (m *ShareMember) Rejoin() kafka.Code {
 	var resp message.ShareGroupHeartbeatResponse
-	m.get(kafka.KeyShareGroupHeartbeat, 1, &message.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: *m.req.MemberID, SubscribedTopicNames: []string{"t"}}, &resp)
+	m.Get(kafka.KeyShareGroupHeartbeat, 1, &message.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: *m.Req.MemberID, SubscribedTopicNames: []string{"t"}}, &resp)
 	return resp.ErrorCode
 }
 
-func (m *shareMember) add(id kafka.TopicID, index int32) {
-	m.req.Topics = append(m.req.Topics, message.ShareTopic{TopicID: id, Partitions: []message.SharePartition{{PartitionIndex: index}}})
+// Add adds a partition to the member's fetches.
+func (m *ShareMember) Add(id kafka.TopicID, index int32) {
+	m.Req.Topics = append(m.Req.Topics, message.ShareTopic{TopicID: id, Partitions: []message.SharePartition{{PartitionIndex: index}}})
 }
 
-// ack adds an acknowledgement for the first partition to the next fetch.
-func (m *shareMember) ack(first, last int64, types ...int8) *shareMember {
-	p := &m.req.Topics[0].Partitions[0]
+// Ack adds an acknowledgement for the first partition to the next fetch.
+func (m *ShareMember) Ack(first, last int64, types ...int8) *ShareMember {
+	p := &m.Req.Topics[0].Partitions[0]
 	p.AcknowledgementBatches = append(p.AcknowledgementBatches, message.AcknowledgementBatch{FirstOffset: first, LastOffset: last, AcknowledgeTypes: types})
 	return m
 }
 
-func (m *shareMember) fetch() (resp message.ShareFetchResponse) {
-	m.t.Helper()
-	m.get(kafka.KeyShareFetch, 2, &m.req, &resp)
-	m.req.Topics[0].Partitions[0].AcknowledgementBatches = nil
+// Fetch sends the next ShareFetch, with the pending acknowledgements.
+func (m *ShareMember) Fetch() (resp message.ShareFetchResponse) {
+	m.T.Helper()
+	m.Get(kafka.KeyShareFetch, 2, &m.Req, &resp)
+	m.Req.Topics[0].Partitions[0].AcknowledgementBatches = nil
 	if resp.ErrorCode == kafka.NoError {
-		m.req.ShareSessionEpoch++
+		m.Req.ShareSessionEpoch++
 	}
 	return resp
 }
 
-// expect fetches and compares the errors and ranges of the response. "0-2x1" is the
+// Expect fetches and compares the errors and ranges of the response. "0-2x1" is the
 // first delivery of offsets 0 to 2.
-func (m *shareMember) expect(want string) message.ShareFetchResponse {
-	m.t.Helper()
-	resp := m.fetch()
+func (m *ShareMember) Expect(want string) message.ShareFetchResponse {
+	m.T.Helper()
+	resp := m.Fetch()
 	got := fmt.Sprintln(resp.ErrorCode)
 	for _, t := range resp.Responses {
 		for _, p := range t.Partitions {
@@ -102,35 +97,75 @@ func (m *shareMember) expect(want string) message.ShareFetchResponse {
 		}
 	}
 	if got = strings.Join(strings.Fields(strings.ReplaceAll(got, "NONE", "")), " "); got != want {
-		m.t.Errorf("member %s: got %q, want %q", *m.req.MemberID, got, want)
+		m.T.Errorf("member %s: got %q, want %q", *m.Req.MemberID, got, want)
 	}
 	return resp
 }
 
-// expectAfter is expect for a long poll, which must take delay.
-func (m *shareMember) expectAfter(delay time.Duration, want string) {
-	m.t.Helper()
+// ExpectAfter is expect for a long poll, which must take delay.
+func (m *ShareMember) ExpectAfter(delay time.Duration, want string) {
+	m.T.Helper()
 	start := time.Now()
-	m.req.MaxWaitMs = 100_000
-	m.expect(want)
-	m.req.MaxWaitMs = 0
+	m.Req.MaxWaitMs = 100_000
+	m.Expect(want)
+	m.Req.MaxWaitMs = 0
 	if got := time.Since(start); got != delay {
-		m.t.Errorf("the fetch took %v, want %v", got, delay)
+		m.T.Errorf("the fetch took %v, want %v", got, delay)
 	}
 }
 
-func (r *shareFixture) expectProgress(start, lag int64) {
-	r.t.Helper()
+// ExpectProgress checks the start offset and the lag of the group.
+func (r *ShareFixture) ExpectProgress(start, lag int64) {
+	r.T.Helper()
 	var resp message.DescribeShareGroupOffsetsResponse
-	r.connect(plainListener).get(kafka.KeyDescribeShareGroupOffsets, 1, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsGroup{
+	r.Connect(PlainListener).Get(kafka.KeyDescribeShareGroupOffsets, 1, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsGroup{
 		{GroupID: "g", Topics: []message.DescribeShareGroupOffsetsTopic{{TopicName: "t", Partitions: []int32{0}}}}}}, &resp)
 	if p := resp.Groups[0].Topics[0].Partitions[0]; p.StartOffset != start || p.Lag != lag {
-		r.t.Errorf("got start offset %d and lag %d, want %d and %d", p.StartOffset, p.Lag, start, lag)
+		r.T.Errorf("got start offset %d and lag %d, want %d and %d", p.StartOffset, p.Lag, start, lag)
 	}
 }
 
-func (m *shareMember) renew(first, last int64, want string) {
-	m.t.Helper()
-	m.req.IsRenewAck, m.req.MaxBytes, m.req.MaxRecords = true, 0, 0
-	m.ack(first, last, share.Renew).expect(want)
+// Renew renews the locks of a range of offsets, and checks the response like Expect.
+func (m *ShareMember) Renew(first, last int64, want string) {
+	m.T.Helper()
+	m.Req.IsRenewAck, m.Req.MaxBytes, m.Req.MaxRecords = true, 0, 0
+	m.Ack(first, last, share.Renew).Expect(want)
+}
+
+// ShareFixtureOf makes a share fixture of a fixture that has topic "t".
+func ShareFixtureOf(r *Fixture, offsetReset string) *ShareFixture {
+	topic, _ := r.Metadata.Image().Topic("t")
+	s := &ShareFixture{Fixture: r, ID: topic.ID}
+	s.Configure("share.auto.offset.reset", offsetReset)
+	return s
+}
+
+// ProduceSparse appends a batch as a copy that keeps offsets does. It has a gap of each size, with a
+// run of records between two gaps.
+func (r *ShareFixture) ProduceSparse(c record.Codec, base int64, run int, gaps ...int32) {
+	builder := record.NewBuilder(c).Skip(gaps[0])
+	for _, gap := range gaps[1:] {
+		for range run {
+			builder.Add(1, nil, make([]byte, 5000))
+		}
+		builder.Skip(gap)
+	}
+	b := builder.Batch()
+	b.Stamp(base, -1)
+	req := ProduceTo("t", kafka.TopicID{}, 0, -1, b)
+	req.TopicData[0].PartitionData[0].KeepOffsets = true
+	var resp message.ProduceResponse
+	r.Connect(PlainListener).Get(kafka.KeyProduce, 9, req, &resp)
+	if code := resp.Responses[0].PartitionResponses[0].ErrorCode; code != kafka.NoError {
+		r.T.Fatalf("produce: %s", code)
+	}
+}
+
+// UsePolicy applies a quota policy, given without its version line.
+func (r *ShareFixture) UsePolicy(text string) {
+	p, err := policy.Parse("policy", []byte("version: 1\n"+text), nil)
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	r.Quotas.SetPolicy(p)
 }

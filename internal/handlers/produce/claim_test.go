@@ -1,4 +1,4 @@
-package handlers
+package produce_test
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
-	"kaasd/internal/handlers/request"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -16,61 +16,61 @@ import (
 )
 
 // awaitingWriter creates topics as a consumer's Metadata request does.
-func (r *fixture) awaitingWriter(names ...string) {
+func awaitingWriter(r *Fixture, names ...string) {
 	origin := metadata.Origin{Creator: tenant.Owner{User: "reader"}, AutoCreated: true}
 	for _, name := range names {
-		r.commit(metadata.TopicCreated{Name: name, ID: newTopicID(), Partitions: 1, Configs: origin.With(nil)})
+		r.Commit(metadata.TopicCreated{Name: name, ID: NewTopicID(), Partitions: 1, Configs: origin.With(nil)})
 	}
 }
 
 // expectProduce sends 1,000 bytes to each topic in one request, and checks the error codes.
-func (r *fixture) expectProduce(clientID string, topics []string, want ...kafka.Code) {
-	r.t.Helper()
+func expectProduce(r *Fixture, clientID string, topics []string, want ...kafka.Code) {
+	r.T.Helper()
 	req := &message.ProduceRequest{Acks: -1, TimeoutMs: 1000}
 	for _, name := range topics {
-		req.TopicData = append(req.TopicData, produceTo(name, kafka.TopicID{}, 0, -1, sized(1000)).TopicData...)
+		req.TopicData = append(req.TopicData, ProduceTo(name, kafka.TopicID{}, 0, -1, Sized(1000)).TopicData...)
 	}
 	var got []kafka.Code
-	for _, t := range r.connectWithID(clientID).send(kafka.KeyProduce, 9, req).message.(*message.ProduceResponse).Responses {
+	for _, t := range r.ConnectWithID(clientID).Send(kafka.KeyProduce, 9, req).Message.(*message.ProduceResponse).Responses {
 		got = append(got, t.PartitionResponses[0].ErrorCode)
 	}
 	if !slices.Equal(got, want) {
-		r.t.Errorf("%s produces to %v: got %v, want %v", clientID, topics, got, want)
+		r.T.Errorf("%s produces to %v: got %v, want %v", clientID, topics, got, want)
 	}
 }
 
-func (r *fixture) expectFirstWriter(topic, clientID string) {
-	r.t.Helper()
+func expectFirstWriter(r *Fixture, topic, clientID string) {
+	r.T.Helper()
 	if t, _ := r.Metadata.Image().Topic(topic); t.Origin.FirstWriter.ClientID != clientID {
-		r.t.Errorf("the first writer of %s is %+v, want the client ID %q", topic, t.Origin.FirstWriter, clientID)
+		r.T.Errorf("the first writer of %s is %+v, want the client ID %q", topic, t.Origin.FirstWriter, clientID)
 	}
 }
 
 func TestClaimNeedsTheWritePermission(t *testing.T) {
-	r := newFixture(t, withPools(tenant.Amounts{}), func(s *setup) { s.authorizer = allowList{"WRITE TOPIC:own"} })
-	r.awaitingWriter("own", "foreign")
-	r.expectProduce("a", []string{"own", "foreign"}, kafka.NoError, kafka.TopicAuthorizationFailed)
-	r.expectFirstWriter("own", "a")
-	r.expectFirstWriter("foreign", "")
+	r := NewFixture(t, WithPools(tenant.Amounts{}), func(s *Setup) { s.Authorizer = AllowList{"WRITE TOPIC:own"} })
+	awaitingWriter(r, "own", "foreign")
+	expectProduce(r, "a", []string{"own", "foreign"}, kafka.NoError, kafka.TopicAuthorizationFailed)
+	expectFirstWriter(r, "own", "a")
+	expectFirstWriter(r, "foreign", "")
 }
 
 func TestClaimsOfARequestStopAtTheWritersLimit(t *testing.T) {
-	r := newFixture(t, withPools(tenant.Amounts{tenant.Storage: 1500}))
-	r.awaitingWriter("taken", "first", "second")
-	r.expectProduce("b", []string{"taken"}, kafka.NoError)
-	r.expectProduce("a", []string{"taken", "first", "second"}, kafka.NoError, kafka.NoError, kafka.PolicyViolation)
-	r.expectProduce("b", []string{"second"}, kafka.NoError)
-	r.expectFirstWriter("taken", "b")
-	r.expectFirstWriter("first", "a")
-	r.expectFirstWriter("second", "b")
+	r := NewFixture(t, WithPools(tenant.Amounts{tenant.Storage: 1500}))
+	awaitingWriter(r, "taken", "first", "second")
+	expectProduce(r, "b", []string{"taken"}, kafka.NoError)
+	expectProduce(r, "a", []string{"taken", "first", "second"}, kafka.NoError, kafka.NoError, kafka.PolicyViolation)
+	expectProduce(r, "b", []string{"second"}, kafka.NoError)
+	expectFirstWriter(r, "taken", "b")
+	expectFirstWriter(r, "first", "a")
+	expectFirstWriter(r, "second", "b")
 }
 
 // The disk's budget is up to a second old, and producers do not retry POLICY_VIOLATION.
 func TestClaimLeavesAFullDiskToTheLog(t *testing.T) {
-	r := newFixture(t, withPools(tenant.Amounts{}))
-	r.awaitingWriter("orders")
+	r := NewFixture(t, WithPools(tenant.Amounts{}))
+	awaitingWriter(r, "orders")
 	r.Tenants.SetFree(tenant.Storage, 0)
-	r.expectProduce("a", []string{"orders"}, kafka.NoError)
+	expectProduce(r, "a", []string{"orders"}, kafka.NoError)
 }
 
 // refusingLog rejects appends while refuses is set.
@@ -88,36 +88,31 @@ func (l *refusingLog) Append(b record.Batch, now time.Time) (storage.Appended, e
 
 func TestFailedClaimLosesNoRecordsAndIsRepeated(t *testing.T) {
 	metadataLog := &refusingLog{}
-	r := newFixture(t, withPools(tenant.Amounts{}), func(s *setup) {
-		s.wrapMetadata = func(l storage.Log) storage.Log {
+	r := NewFixture(t, WithPools(tenant.Amounts{}), func(s *Setup) {
+		s.WrapMetadata = func(l storage.Log) storage.Log {
 			metadataLog.Log = l
 			return metadataLog
 		}
 	})
-	r.awaitingWriter("orders")
+	awaitingWriter(r, "orders")
 	metadataLog.refuses = true
-	r.expectProduce("a", []string{"orders"}, kafka.NoError)
-	r.expectFirstWriter("orders", "")
-	r.expectHeld(tenant.Storage, 0, 0)
-	if got := r.lines.FilterMessageSnippet("cannot store the first writer").Len(); got != 1 {
+	expectProduce(r, "a", []string{"orders"}, kafka.NoError)
+	expectFirstWriter(r, "orders", "")
+	r.ExpectHeld(tenant.Storage, 0, 0)
+	if got := r.Lines.FilterMessageSnippet("cannot store the first writer").Len(); got != 1 {
 		t.Errorf("got %d warnings, want 1", got)
 	}
 
 	metadataLog.refuses = false
-	r.expectProduce("a", []string{"orders"}, kafka.NoError)
-	r.expectFirstWriter("orders", "a")
-	r.expectHeld(tenant.Storage, 2*int64(len(sized(1000)))+storage.SegmentOverhead, 0)
+	expectProduce(r, "a", []string{"orders"}, kafka.NoError)
+	expectFirstWriter(r, "orders", "a")
+	r.ExpectHeld(tenant.Storage, 2*int64(len(Sized(1000)))+storage.SegmentOverhead, 0)
 }
 
-// notServing is a broker that has lost its registration.
-type notServing struct{ request.Cluster }
-
-func (notServing) Serving() bool { return false }
-
 func TestBrokerThatIsNotServingClaimsNothing(t *testing.T) {
-	r := newFixture(t, withPools(tenant.Amounts{}))
-	r.awaitingWriter("orders")
-	r.Cluster = notServing{r.Cluster}
-	r.connectWithID("a").produce(9, "orders", kafka.TopicID{}, sized(1000))
-	r.expectFirstWriter("orders", "")
+	r := NewFixture(t, WithPools(tenant.Amounts{}))
+	awaitingWriter(r, "orders")
+	r.Cluster = NotServing{Cluster: r.Cluster}
+	r.ConnectWithID("a").Produce(9, "orders", kafka.TopicID{}, Sized(1000))
+	expectFirstWriter(r, "orders", "")
 }

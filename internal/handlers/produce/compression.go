@@ -26,7 +26,7 @@ func (w *decoderWaiter) BeginWait(cause turns.Cause) func() {
 	}
 }
 
-// admitGrowth is awaitCapacity for each batch that recompression has multiplied. One small
+// admitGrowth is AwaitCapacity for each batch that recompression has multiplied. One small
 // request could otherwise add gigabytes to the upload buffers.
 func admitGrowth(c *request.Call, req *message.ProduceRequest) error {
 	if err := c.AwaitCapacity(req); err != nil {

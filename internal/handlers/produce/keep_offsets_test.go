@@ -1,20 +1,21 @@
-package handlers
+package produce_test
 
 import (
 	"testing"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 )
 
 func TestProduceAtANamedOffset(t *testing.T) {
-	r := newFixture(t, func(s *setup) {
-		s.authorizer = allowList{"WRITE TOPIC:own", "ALTER_CONFIGS TOPIC:own", "WRITE TOPIC:other"}
+	r := NewFixture(t, func(s *Setup) {
+		s.Authorizer = AllowList{"WRITE TOPIC:own", "ALTER_CONFIGS TOPIC:own", "WRITE TOPIC:other"}
 	})
-	r.topic("own", 1)
-	r.topic("other", 1)
-	p := r.connect(plainListener)
+	r.Topic("own", 1)
+	r.Topic("other", 1)
+	p := r.Connect(PlainListener)
 	for i, tt := range []struct {
 		topic  string
 		keep   bool
@@ -31,10 +32,10 @@ func TestProduceAtANamedOffset(t *testing.T) {
 	} {
 		b := record.NewBuilder(record.None).Skip(9).Add(1, nil, nil).Batch()
 		b.Stamp(tt.offset, -1)
-		req := produceTo(tt.topic, kafka.TopicID{}, 0, -1, b)
+		req := ProduceTo(tt.topic, kafka.TopicID{}, 0, -1, b)
 		req.TopicData[0].PartitionData[0].KeepOffsets = tt.keep
 		var resp message.ProduceResponse
-		p.get(kafka.KeyProduce, 9, req, &resp)
+		p.Get(kafka.KeyProduce, 9, req, &resp)
 		if got := resp.Responses[0].PartitionResponses[0].ErrorCode; got != tt.want {
 			t.Errorf("step %d: got %v, want %v", i, got, tt.want)
 		}

@@ -1,8 +1,9 @@
-package handlers
+package produce_test
 
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"math"
 	"testing"
 	"testing/synctest"
@@ -13,15 +14,18 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
+	"kaasd/internal/server"
+	"kaasd/internal/storage/storagetest"
 )
 
 func TestProduceThenFetchInEveryVersion(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
 	for v := int16(3); v <= 13; v++ {
-		got := p.produce(v, "orders", id, batch("a", "b"))
+		got := p.Produce(v, "orders", id, Batch("a", "b"))
 		want := message.ProduceResponsePartition{BaseOffset: 2 * int64(v-3), LogAppendTimeMs: -1, LogStartOffset: 0}
 		if v < 5 {
 			want.LogStartOffset = -1
@@ -34,11 +38,11 @@ func TestProduceThenFetchInEveryVersion(t *testing.T) {
 		}
 	}
 	for v := int16(4); v <= 18; v++ {
-		got := p.fetchOne(v, fetchFrom("orders", id, 0, 20))
+		got := p.FetchOne(v, FetchFrom("orders", id, 0, 20))
 		if got.ErrorCode != kafka.NoError || got.HighWatermark != 22 || got.LastStableOffset != 22 || got.PreferredReadReplica != -1 {
 			t.Errorf("v%d: %+v", v, got)
 		}
-		if diff := cmp.Diff([]string{"a", "b"}, values(t, got.Records.Bytes)); diff != "" {
+		if diff := cmp.Diff([]string{"a", "b"}, Values(t, got.Records.Bytes)); diff != "" {
 			t.Errorf("v%d: %s", v, diff)
 		}
 		if v >= 12 && got.AbortedTransactions != nil {
@@ -48,14 +52,14 @@ func TestProduceThenFetchInEveryVersion(t *testing.T) {
 }
 
 func TestProduceCodes(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	small := r.topic("small", 1, "max.message.bytes", "100").ID
-	internal := r.topic("__consumer_offsets", 1).ID
-	bad := batch("a")
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	small := r.Topic("small", 1, "max.message.bytes", "100").ID
+	internal := r.Topic("__consumer_offsets", 1).ID
+	bad := Batch("a")
 	bad[len(bad)-1]++
 	late := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, nil).Add(time.Now().Add(2*time.Hour).UnixMilli(), nil, nil).Batch()
-	transactional := batch("a")
+	transactional := Batch("a")
 	transactional[22] |= 1 << 4
 	updateCRC(transactional)
 	with := func(req *message.ProduceRequest, txn string) *message.ProduceRequest {
@@ -68,28 +72,28 @@ func TestProduceCodes(t *testing.T) {
 		req     *message.ProduceRequest
 		want    kafka.Code
 	}{
-		{"acks 2", 9, produceTo("orders", id, 0, 2, batch("a")), kafka.InvalidRequiredAcks},
-		{"acks -2", 13, produceTo("orders", id, 0, -2, batch("a")), kafka.InvalidRequiredAcks},
-		{"unknown topic", 12, produceTo("other", id, 0, 1, batch("a")), kafka.UnknownTopicOrPartition},
-		{"unknown partition", 13, produceTo("", id, 1, 1, batch("a")), kafka.UnknownTopicOrPartition},
-		{"negative partition", 9, produceTo("orders", id, -1, 1, batch("a")), kafka.UnknownTopicOrPartition},
-		{"unknown id", 13, produceTo("", kafka.TopicID{9}, 0, 1, batch("a")), kafka.UnknownTopicID},
-		{"zero id", 13, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")), kafka.UnknownTopicID},
-		{"internal", 13, produceTo("", internal, 0, 1, batch("a")), kafka.InvalidTopic},
-		{"the metadata log", 9, produceTo("__kaasd_metadata", id, 0, 1, batch("a")), kafka.UnknownTopicOrPartition},
-		{"zstd before v7", 6, produceTo("orders", id, 0, 1, record.NewBuilder(record.Zstd).Add(0, nil, nil).Batch()), kafka.UnsupportedCompressionType},
-		{"zstd", 7, produceTo("orders", id, 0, 1, record.NewBuilder(record.Zstd).Add(0, nil, nil).Batch()), kafka.NoError},
-		{"too large", 9, produceTo("small", small, 0, 1, sized(150)), kafka.MessageTooLarge},
-		{"checksum", 9, produceTo("orders", id, 0, 1, bad), kafka.CorruptMessage},
-		{"null", 7, produceTo("orders", id, 0, 1, nil), kafka.InvalidRecord},
-		{"empty", 9, produceTo("orders", id, 0, 1, []byte{}), kafka.InvalidRecord},
-		{"two batches", 9, produceTo("orders", id, 0, 1, append(batch("a"), batch("b")...)), kafka.InvalidRecord},
-		{"future timestamp", 9, produceTo("orders", id, 0, 1, late), kafka.InvalidTimestamp},
-		{"transactional without id", 9, produceTo("orders", id, 0, 1, transactional), kafka.TransactionalIDAuthorizationFailed},
-		{"transactional", 9, with(produceTo("orders", id, 0, 1, transactional), "t"), kafka.InvalidTxnState},
+		{"acks 2", 9, ProduceTo("orders", id, 0, 2, Batch("a")), kafka.InvalidRequiredAcks},
+		{"acks -2", 13, ProduceTo("orders", id, 0, -2, Batch("a")), kafka.InvalidRequiredAcks},
+		{"unknown topic", 12, ProduceTo("other", id, 0, 1, Batch("a")), kafka.UnknownTopicOrPartition},
+		{"unknown partition", 13, ProduceTo("", id, 1, 1, Batch("a")), kafka.UnknownTopicOrPartition},
+		{"negative partition", 9, ProduceTo("orders", id, -1, 1, Batch("a")), kafka.UnknownTopicOrPartition},
+		{"unknown id", 13, ProduceTo("", kafka.TopicID{9}, 0, 1, Batch("a")), kafka.UnknownTopicID},
+		{"zero id", 13, ProduceTo("orders", kafka.TopicID{}, 0, 1, Batch("a")), kafka.UnknownTopicID},
+		{"internal", 13, ProduceTo("", internal, 0, 1, Batch("a")), kafka.InvalidTopic},
+		{"the metadata log", 9, ProduceTo("__kaasd_metadata", id, 0, 1, Batch("a")), kafka.UnknownTopicOrPartition},
+		{"zstd before v7", 6, ProduceTo("orders", id, 0, 1, record.NewBuilder(record.Zstd).Add(0, nil, nil).Batch()), kafka.UnsupportedCompressionType},
+		{"zstd", 7, ProduceTo("orders", id, 0, 1, record.NewBuilder(record.Zstd).Add(0, nil, nil).Batch()), kafka.NoError},
+		{"too large", 9, ProduceTo("small", small, 0, 1, Sized(150)), kafka.MessageTooLarge},
+		{"checksum", 9, ProduceTo("orders", id, 0, 1, bad), kafka.CorruptMessage},
+		{"null", 7, ProduceTo("orders", id, 0, 1, nil), kafka.InvalidRecord},
+		{"empty", 9, ProduceTo("orders", id, 0, 1, []byte{}), kafka.InvalidRecord},
+		{"two batches", 9, ProduceTo("orders", id, 0, 1, append(Batch("a"), Batch("b")...)), kafka.InvalidRecord},
+		{"future timestamp", 9, ProduceTo("orders", id, 0, 1, late), kafka.InvalidTimestamp},
+		{"transactional without id", 9, ProduceTo("orders", id, 0, 1, transactional), kafka.TransactionalIDAuthorizationFailed},
+		{"transactional", 9, with(ProduceTo("orders", id, 0, 1, transactional), "t"), kafka.InvalidTxnState},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			resp := r.connect(plainListener).send(kafka.KeyProduce, tt.version, tt.req).message.(*message.ProduceResponse)
+			resp := r.Connect(PlainListener).Send(kafka.KeyProduce, tt.version, tt.req).Message.(*message.ProduceResponse)
 			got := resp.Responses[0].PartitionResponses[0]
 			if got.ErrorCode != tt.want || got.Index != tt.req.TopicData[0].PartitionData[0].Index {
 				t.Errorf("got %v for partition %d", got.ErrorCode, got.Index)
@@ -103,15 +107,15 @@ func TestProduceCodes(t *testing.T) {
 		})
 	}
 	t.Run("record errors", func(t *testing.T) {
-		got := r.connect(plainListener).produce(9, "orders", id, late)
+		got := r.Connect(PlainListener).Produce(9, "orders", id, late)
 		if len(got.RecordErrors) != 1 || got.RecordErrors[0].BatchIndex != 1 || *got.RecordErrors[0].BatchIndexErrorMessage == "" {
 			t.Errorf("got %+v", got.RecordErrors)
 		}
 	})
 	t.Run("admin client ID", func(t *testing.T) {
-		p := r.connect(plainListener)
-		p.clientID = "__admin_client"
-		if got := p.produce(13, "", internal, batch("a")); got.ErrorCode != kafka.NoError {
+		p := r.Connect(PlainListener)
+		p.ClientID = "__admin_client"
+		if got := p.Produce(13, "", internal, Batch("a")); got.ErrorCode != kafka.NoError {
 			t.Errorf("got %v", got.ErrorCode)
 		}
 	})
@@ -121,15 +125,15 @@ func TestProduceCodes(t *testing.T) {
 func updateCRC(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
 
 func TestProduceErrorsStayInTheirPartition(t *testing.T) {
-	r := newFixture(t)
-	r.topic("orders", 2)
+	r := NewFixture(t)
+	r.Topic("orders", 2)
 	req := &message.ProduceRequest{Acks: 1, TopicData: []message.ProduceTopic{
 		{Name: "orders", PartitionData: []message.ProducePartition{
-			{Index: 1, Records: codec.Records{Bytes: batch("a")}}, {Index: 7, Records: codec.Records{Bytes: batch("b")}},
-			{Index: 0, Records: codec.Records{}}, {Index: 1, Records: codec.Records{Bytes: batch("c")}}}},
-		{Name: "other", PartitionData: []message.ProducePartition{{Index: 3, Records: codec.Records{Bytes: batch("d")}}}},
+			{Index: 1, Records: codec.Records{Bytes: Batch("a")}}, {Index: 7, Records: codec.Records{Bytes: Batch("b")}},
+			{Index: 0, Records: codec.Records{}}, {Index: 1, Records: codec.Records{Bytes: Batch("c")}}}},
+		{Name: "other", PartitionData: []message.ProducePartition{{Index: 3, Records: codec.Records{Bytes: Batch("d")}}}},
 	}}
-	resp := r.connect(plainListener).send(kafka.KeyProduce, 9, req).message.(*message.ProduceResponse)
+	resp := r.Connect(PlainListener).Send(kafka.KeyProduce, 9, req).Message.(*message.ProduceResponse)
 	type line struct {
 		topic     string
 		partition int32
@@ -152,26 +156,26 @@ func TestProduceErrorsStayInTheirPartition(t *testing.T) {
 }
 
 func TestProduceWithAcksZero(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
-	good := p.send(kafka.KeyProduce, 9, produceTo("orders", id, 0, 0, batch("a")))
-	if good.message != nil || good.Close {
-		t.Errorf("acks=0: response %v, close %v", good.message, good.Close)
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
+	good := p.Send(kafka.KeyProduce, 9, ProduceTo("orders", id, 0, 0, Batch("a")))
+	if good.Message != nil || good.Close {
+		t.Errorf("acks=0: response %v, close %v", good.Message, good.Close)
 	}
-	if got := values(t, p.fetchOne(12, fetchFrom("orders", id, 0, 0)).Records.Bytes); len(got) != 1 {
+	if got := Values(t, p.FetchOne(12, FetchFrom("orders", id, 0, 0)).Records.Bytes); len(got) != 1 {
 		t.Errorf("stored %q", got)
 	}
-	bad := p.send(kafka.KeyProduce, 9, produceTo("other", id, 0, 0, batch("a")))
-	if bad.message != nil || !bad.Close {
-		t.Errorf("acks=0 to an unknown topic: response %v, close %v", bad.message, bad.Close)
+	bad := p.Send(kafka.KeyProduce, 9, ProduceTo("other", id, 0, 0, Batch("a")))
+	if bad.Message != nil || !bad.Close {
+		t.Errorf("acks=0 to an unknown topic: response %v, close %v", bad.Message, bad.Close)
 	}
 }
 
 func TestProduceSequences(t *testing.T) {
-	r := newFixture(t)
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t)
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
 	for _, s := range []struct {
 		producer int64
 		epoch    int16
@@ -189,7 +193,7 @@ func TestProduceSequences(t *testing.T) {
 		{2, 0, 0, kafka.NoError, 4},
 	} {
 		b := record.NewBuilder(record.None).Producer(s.producer, s.epoch, s.sequence).Add(time.Now().UnixMilli(), nil, nil).Batch()
-		got := p.produce(9, "orders", id, b)
+		got := p.Produce(9, "orders", id, b)
 		if got.ErrorCode != s.want || got.BaseOffset != s.base {
 			t.Errorf("sequence %+v: %v at %d", s, got.ErrorCode, got.BaseOffset)
 		}
@@ -198,15 +202,15 @@ func TestProduceSequences(t *testing.T) {
 
 func TestProduceAppendTime(t *testing.T) {
 	for c := record.None; c <= record.Zstd; c++ {
-		r := newFixture(t)
-		id := r.topic("orders", 1, "message.timestamp.type", "LogAppendTime").ID
-		p := r.connect(plainListener)
+		r := NewFixture(t)
+		id := r.Topic("orders", 1, "message.timestamp.type", "LogAppendTime").ID
+		p := r.Connect(PlainListener)
 		before := time.Now().UnixMilli()
-		got := p.produce(13, "", id, record.NewBuilder(c).Add(1, nil, []byte("a")).Batch())
+		got := p.Produce(13, "", id, record.NewBuilder(c).Add(1, nil, []byte("a")).Batch())
 		if got.LogAppendTimeMs < before || got.LogAppendTimeMs > time.Now().UnixMilli() {
 			t.Fatalf("%v: append time %d", c, got.LogAppendTimeMs)
 		}
-		stored := record.Batch(p.fetchOne(12, fetchFrom("orders", id, 0, 0)).Records.Bytes)
+		stored := record.Batch(p.FetchOne(12, FetchFrom("orders", id, 0, 0)).Records.Bytes)
 		if err := stored.Check(); err != nil || !stored.AppendTime() || stored.Codec() != c || stored.MaxTimestamp() != got.LogAppendTimeMs {
 			t.Errorf("%v: stored as %v, append time %v %d: %v", c, stored.Codec(), stored.AppendTime(), stored.MaxTimestamp(), err)
 		}
@@ -214,26 +218,26 @@ func TestProduceAppendTime(t *testing.T) {
 }
 
 func TestProduceRecompresses(t *testing.T) {
-	r := newFixture(t)
+	r := NewFixture(t)
 	for name, want := range map[string]record.Codec{"producer": record.Gzip, "uncompressed": record.None, "zstd": record.Zstd, "gzip": record.Gzip, "snappy": record.Snappy, "lz4": record.LZ4} {
-		id := r.topic("t-"+name, 1, "compression.type", name).ID
-		p := r.connect(plainListener)
-		got := p.produce(13, "", id, record.NewBuilder(record.Gzip).Add(time.Now().UnixMilli(), nil, []byte("value")).Batch())
+		id := r.Topic("t-"+name, 1, "compression.type", name).ID
+		p := r.Connect(PlainListener)
+		got := p.Produce(13, "", id, record.NewBuilder(record.Gzip).Add(time.Now().UnixMilli(), nil, []byte("value")).Batch())
 		if got.ErrorCode != kafka.NoError {
 			t.Fatalf("%s: %v", name, got.ErrorCode)
 		}
-		stored := p.fetchOne(13, fetchFrom("", id, 0, 0)).Records.Bytes
+		stored := p.FetchOne(13, FetchFrom("", id, 0, 0)).Records.Bytes
 		if codec := record.Batch(stored).Codec(); codec != want {
 			t.Errorf("%s: stored as %v", name, codec)
 		}
-		if diff := cmp.Diff([]string{"value"}, values(t, stored)); diff != "" {
+		if diff := cmp.Diff([]string{"value"}, Values(t, stored)); diff != "" {
 			t.Error(diff)
 		}
 	}
 	t.Run("size is checked after recompression", func(t *testing.T) {
-		id := r.topic("plain", 1, "compression.type", "uncompressed", "max.message.bytes", "200").ID
+		id := r.Topic("plain", 1, "compression.type", "uncompressed", "max.message.bytes", "200").ID
 		b := record.NewBuilder(record.Gzip).Add(time.Now().UnixMilli(), nil, make([]byte, 1000)).Batch()
-		if got := r.connect(plainListener).produce(13, "", id, b); got.ErrorCode != kafka.MessageTooLarge {
+		if got := r.Connect(PlainListener).Produce(13, "", id, b); got.ErrorCode != kafka.MessageTooLarge {
 			t.Errorf("%d bytes compressed: %v", len(b), got.ErrorCode)
 		}
 	})
@@ -242,28 +246,51 @@ func TestProduceRecompresses(t *testing.T) {
 func TestProduceWaitsForCommit(t *testing.T) { synctest.Test(t, testProduceWaitsForCommit) }
 
 func testProduceWaitsForCommit(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.commitDelay = 100 * time.Millisecond })
+	r := NewFixture(t, func(s *Setup) { s.CommitDelay = 100 * time.Millisecond })
 	defer time.Sleep(time.Second) // lets the last commit finish
-	a, b := r.topic("a", 1).ID, r.topic("b", 1).ID
-	req := produceTo("", a, 0, 1, batch("a"))
-	req.TopicData = append(req.TopicData, produceTo("", b, 0, 1, batch("b")).TopicData...)
-	p := r.connect(plainListener)
-	got := p.send(kafka.KeyProduce, 13, req)
+	a, b := r.Topic("a", 1).ID, r.Topic("b", 1).ID
+	req := ProduceTo("", a, 0, 1, Batch("a"))
+	req.TopicData = append(req.TopicData, ProduceTo("", b, 0, 1, Batch("b")).TopicData...)
+	p := r.Connect(PlainListener)
+	got := p.Send(kafka.KeyProduce, 13, req)
 	if got.Wait == nil || got.Alone {
 		t.Fatalf("wait %v, alone %v", got.Wait != nil, got.Alone)
 	}
 	for _, id := range []kafka.TopicID{a, b} {
-		if out := p.fetchOne(13, fetchFrom("", id, 0, 0)); out.HighWatermark != 1 {
+		if out := p.FetchOne(13, FetchFrom("", id, 0, 0)); out.HighWatermark != 1 {
 			t.Errorf("high watermark %d after the wait", out.HighWatermark)
 		}
 	}
-	if got := p.send(kafka.KeyProduce, 13, produceTo("", a, 0, 0, batch("c"))); got.Wait == nil {
+	if got := p.Send(kafka.KeyProduce, 13, ProduceTo("", a, 0, 0, Batch("c"))); got.Wait == nil {
 		t.Error("acks=0 does not wait for the commit")
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	p.ctx = ended
-	if got, err := p.try(kafka.KeyProduce, 13, produceTo("", a, 0, 1, batch("d"))); err == nil && got.message == nil {
+	p.Ctx = ended
+	if got, err := p.Try(kafka.KeyProduce, 13, ProduceTo("", a, 0, 1, Batch("d"))); err == nil && got.Message == nil {
 		t.Error("a canceled wait returned neither a response nor an error")
+	}
+}
+
+func TestUnknownProduceOutcomeClosesConnection(t *testing.T) {
+	for fault, want := range map[storagetest.Fault]error{
+		{Delay: 900 * time.Millisecond}:                            nil,
+		{Delay: 1100 * time.Millisecond}:                           context.DeadlineExceeded,
+		{Delay: time.Millisecond, Outcome: storagetest.FailStored}: storagetest.ErrCommit,
+	} {
+		WithRemote(t, fault, func(t *testing.T, r *Fixture, _ *FakeRemote) {
+			p := r.Connect(PlainListener)
+			if p.Send(kafka.KeyProduce, 12, ProduceTo("t", kafka.TopicID{}, 0, 0, Batch("a"))).Wait != nil {
+				t.Error("acks=0 waits for the commit")
+			}
+			req := &server.Request{Frame: p.Frame(kafka.KeyProduce, 12, ProduceTo("t", kafka.TopicID{}, 0, 1, Batch("b"))), Received: time.Now()}
+			resp, err := p.Session.Serve(t.Context(), req)
+			if err != nil || resp.WaitBytes == 0 {
+				t.Fatalf("got error %v and a wait that holds %d bytes, want no error and some bytes", err, resp.WaitBytes)
+			}
+			if err := resp.Wait(t.Context()); !errors.Is(err, want) {
+				t.Errorf("%+v: got %v, want %v", fault, err, want)
+			}
+		})
 	}
 }

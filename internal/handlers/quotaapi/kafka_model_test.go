@@ -1,4 +1,4 @@
-package handlers
+package quotaapi_test
 
 import (
 	"maps"
@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
@@ -16,11 +17,11 @@ import (
 // The response echoes each entity once, in request order, with its components and names
 // unchanged.
 func TestAlterEchoesEntities(t *testing.T) {
-	p := newFixture(t, withKafkaModel).connect(plainListener)
+	p := NewFixture(t, WithKafkaModel).Connect(PlainListener)
 	const rate = kafka.ProducerByteRate
-	got := alter(p, false, entry("client-id=c user=u", rate, 5.0), entry("user client-id", rate, 5.0), entry("client-id=<default> user", rate, 5.0),
-		entry("ip=0:0:0:0:0:0:0:1", kafka.ConnectionCreationRate, 5.0), entry("ip=::1", kafka.ConnectionCreationRate, 5.0), entry("user=\xff\x00", rate, 5.0),
-		entry("user=b", rate, -5.0), entry("user=u client-id=c", rate, 6.0))
+	got := Alter(p, false, Entry("client-id=c user=u", rate, 5.0), Entry("user client-id", rate, 5.0), Entry("client-id=<default> user", rate, 5.0),
+		Entry("ip=0:0:0:0:0:0:0:1", kafka.ConnectionCreationRate, 5.0), Entry("ip=::1", kafka.ConnectionCreationRate, 5.0), Entry("user=\xff\x00", rate, 5.0),
+		Entry("user=b", rate, -5.0), Entry("user=u client-id=c", rate, 6.0))
 	want := []string{"client-id=c user=u 42", "user=(null) client-id=(null) 0", "client-id=<default> user=(null) 0", "ip=0:0:0:0:0:0:0:1 0", "ip=::1 0",
 		"user=\xff\x00 0", "user=b 42"}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -36,20 +37,20 @@ func TestAlterEchoesEntities(t *testing.T) {
 
 // The valid entries of a request are persisted together, except with validate_only.
 func TestAlterQuotasPersists(t *testing.T) {
-	r := newFixture(t, withKafkaModel)
-	p := r.connect(plainListener)
-	alter(p, true, entry("user=a", kafka.ProducerByteRate, 5.0))
-	if len(r.journal.kept) != 0 {
-		t.Errorf("validate_only persisted %v", r.journal.kept)
+	r := NewFixture(t, WithKafkaModel)
+	p := r.Connect(PlainListener)
+	Alter(p, true, Entry("user=a", kafka.ProducerByteRate, 5.0))
+	if len(r.Journal.Kept) != 0 {
+		t.Errorf("validate_only persisted %v", r.Journal.Kept)
 	}
-	alter(p, false, entry("user=a", kafka.ProducerByteRate, 5.0), entry("user=b", kafka.ProducerByteRate, -5.0), entry("client-id", kafka.ControllerMutationRate, 0.5))
-	alter(p, false, entry("user=a", "-"+kafka.ProducerByteRate))
+	Alter(p, false, Entry("user=a", kafka.ProducerByteRate, 5.0), Entry("user=b", kafka.ProducerByteRate, -5.0), Entry("client-id", kafka.ControllerMutationRate, 0.5))
+	Alter(p, false, Entry("user=a", "-"+kafka.ProducerByteRate))
 	want := [][]quota.Setting{
 		{{Entity: kafka.UserEntity("a"), Limits: model.Limits{kafka.ProducerByteRate: 5}},
 			{Entity: kafka.Entity{ClientID: kafka.EntityName{Present: true, Default: true}}, Limits: model.Limits{kafka.ControllerMutationRate: 0.5}}},
 		{{Entity: kafka.UserEntity("a"), Limits: model.Limits{}}},
 	}
-	if diff := cmp.Diff(want, r.journal.kept, cmp.Comparer(sameSetting)); diff != "" {
+	if diff := cmp.Diff(want, r.Journal.Kept, cmp.Comparer(sameSetting)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -60,32 +61,32 @@ func sameSetting(a, b quota.Setting) bool {
 
 // If persisting fails, the valid entries report the error and the quotas are unchanged.
 func TestAlterQuotasStorageFailure(t *testing.T) {
-	r := newFixture(t, withKafkaModel)
-	p := r.connect(plainListener)
-	alter(p, false, entry("user=a", kafka.ProducerByteRate, 5.0))
+	r := NewFixture(t, WithKafkaModel)
+	p := r.Connect(PlainListener)
+	Alter(p, false, Entry("user=a", kafka.ProducerByteRate, 5.0))
 	before := quotaLines(describe(p, false))
-	r.journal.fails = kafka.Hide(kafka.KafkaStorageError, os.ErrPermission)
-	got := alter(p, false, entry("user=a", kafka.ProducerByteRate, 6.0), entry("user=b", kafka.ProducerByteRate, -5.0), entry("user=c", kafka.ProducerByteRate, 5.0))
+	r.Journal.Fails = kafka.Hide(kafka.KafkaStorageError, os.ErrPermission)
+	got := Alter(p, false, Entry("user=a", kafka.ProducerByteRate, 6.0), Entry("user=b", kafka.ProducerByteRate, -5.0), Entry("user=c", kafka.ProducerByteRate, 5.0))
 	if diff := cmp.Diff([]string{"user=a 56", "user=b 42", "user=c 56"}, got); diff != "" {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff(before, quotaLines(describe(p, false))); diff != "" {
 		t.Error(diff)
 	}
-	r.journal.fails = nil
-	if diff := cmp.Diff([]string{"user=a 0"}, alter(p, false, entry("user=a", kafka.ProducerByteRate, 6.0))); diff != "" {
+	r.Journal.Fails = nil
+	if diff := cmp.Diff([]string{"user=a 0"}, Alter(p, false, Entry("user=a", kafka.ProducerByteRate, 6.0))); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // Authorization precedes validation.
 func TestKafkaQuotasNeedPermission(t *testing.T) {
-	p := newFixture(t, withKafkaModel, withAuthorizer()).connect(plainListener)
+	p := NewFixture(t, WithKafkaModel, WithAuthorizer()).Connect(PlainListener)
 	resp := describe(p, false, "group=x", "user:exact")
 	if resp.ErrorCode != kafka.ClusterAuthorizationFailed || resp.ErrorMessage != nil || resp.Entries != nil {
 		t.Errorf("got %+v", resp)
 	}
-	got := alter(p, false, entry("user=a", "bogus", 1.0), entry("ip=nowhere"), entry("user=a", "bogus", 1.0))
+	got := Alter(p, false, Entry("user=a", "bogus", 1.0), Entry("ip=nowhere"), Entry("user=a", "bogus", 1.0))
 	if diff := cmp.Diff([]string{"user=a 31", "ip=nowhere 31", "user=a 31"}, got); diff != "" {
 		t.Error(diff)
 	}
@@ -93,16 +94,16 @@ func TestKafkaQuotasNeedPermission(t *testing.T) {
 
 func TestAlterByVersion(t *testing.T) {
 	for v := int16(0); v <= 1; v++ {
-		p := newFixture(t, withKafkaModel).connect(plainListener)
+		p := NewFixture(t, WithKafkaModel).Connect(PlainListener)
 		var resp message.AlterClientQuotasResponse
-		p.get(kafka.KeyAlterClientQuotas, v, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{entry("user client-id=c", kafka.RequestPercentage, 0.5)}}, &resp)
+		p.Get(kafka.KeyAlterClientQuotas, v, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{Entry("user client-id=c", kafka.RequestPercentage, 0.5)}}, &resp)
 		want := message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{{
 			Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user"}, {EntityType: "client-id", EntityName: new("c")}}}}}
 		if diff := cmp.Diff(want, resp); diff != "" {
 			t.Errorf("v%d: %s", v, diff)
 		}
 		var all message.DescribeClientQuotasResponse
-		p.get(kafka.KeyDescribeClientQuotas, v, &message.DescribeClientQuotasRequest{Components: []message.DescribeClientQuotasComponent{component("user:default")}}, &all)
+		p.Get(kafka.KeyDescribeClientQuotas, v, &message.DescribeClientQuotasRequest{Components: []message.DescribeClientQuotasComponent{Component("user:default")}}, &all)
 		if diff := cmp.Diff([]string{"user=(null)client-id=c request_percentage=0.5"}, quotaLines(&all)); diff != "" {
 			t.Errorf("v%d: %s", v, diff)
 		}

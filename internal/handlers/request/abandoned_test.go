@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
@@ -16,35 +17,35 @@ import (
 	"kaasd/internal/tenant"
 )
 
-func (r *fixture) expectAbandoned(cause tenant.WaitCause, want int64) {
-	r.t.Helper()
+func expectAbandoned(r *Fixture, cause tenant.WaitCause, want int64) {
+	r.T.Helper()
 	var total tenant.Counters
 	for _, s := range r.Tenants.Tenants() {
 		total = total.Plus(s.Counters)
 	}
 	if total.Abandoned[cause] != want {
-		r.t.Errorf("got the abandoned requests %v, want %d for the %s", total.Abandoned, want, cause)
+		r.T.Errorf("got the abandoned requests %v, want %d for the %s", total.Abandoned, want, cause)
 	}
 }
 
 func TestAbandonedRequestOfGroupMemberPassesItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-		defer r.runGroups()()
-		p := r.connect(plainListener)
-		member := p.newMember(5, joinRequest("g", "")).MemberID
-		p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
-		frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
+		r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
+		defer r.RunGroups()()
+		p := r.Connect(PlainListener)
+		member := p.NewMember(5, JoinRequest("g", "")).MemberID
+		p.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
+		frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a")))
 		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}})
 		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
 		holdAnother := func() (m server.Mute) {
 			for m == nil {
-				m, _ = r.connect(plainListener).session.Admit(len(frame), head(frame))
+				m, _ = r.Connect(PlainListener).Session.Admit(len(frame), Head(frame))
 			}
 			return m
 		}
 		holdAnother().Done()
-		first, _ := p.session.Admit(len(frame), head(frame))
+		first, _ := p.Session.Admit(len(frame), Head(frame))
 		second := holdAnother()
 		defer second.Done()
 
@@ -53,26 +54,26 @@ func TestAbandonedRequestOfGroupMemberPassesItsTurn(t *testing.T) {
 			t.Fatal("want only the member to be released once the debt is paid")
 		}
 		first.(*request.MemberMute).Done()
-		p.session.Abandoned()
+		p.Session.Abandoned()
 		if left := second.Remaining(time.Now()); left > 0 {
 			t.Errorf("the next connection waits %v for a discarded request", left)
 		}
-		r.expectAbandoned(tenant.ForQuota, 1)
+		expectAbandoned(r, tenant.ForQuota, 1)
 	})
 }
 
 func TestRequestAbandonedAtTheDiskLeavesTheBacklog(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-	backlog := &closedBacklog{turn: make(chan struct{})}
+	r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
+	backlog := &ClosedBacklog{Turn: make(chan struct{})}
 	r.Backlog = backlog
-	p := r.connect(plainListener)
-	frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
-	mute, _ := p.session.Admit(len(frame), head(frame))
+	p := r.Connect(PlainListener)
+	frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a")))
+	mute, _ := p.Session.Admit(len(frame), Head(frame))
 	mute.Done()
-	p.session.Abandoned()
-	p.session.End()
-	r.expectAbandoned(tenant.ForDisk, 1)
-	if open := backlog.open.Load(); open != 0 {
+	p.Session.Abandoned()
+	p.Session.End()
+	expectAbandoned(r, tenant.ForDisk, 1)
+	if open := backlog.Open.Load(); open != 0 {
 		t.Errorf("got %d open requests, want none", open)
 	}
 }
@@ -88,35 +89,35 @@ func TestMemoryIsTheCauseOfATimeoutUnlessItsWaitWasShortAndFollowedAnother(t *te
 		{true, time.Second, tenant.ForMemory},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-			p := r.connect(plainListener)
+			r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
+			p := r.Connect(PlainListener)
 			if tt.afterDisk {
-				r.Backlog = &closedBacklog{turn: make(chan struct{})}
-				frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
-				mute, _ := p.session.Admit(len(frame), head(frame))
+				r.Backlog = &ClosedBacklog{Turn: make(chan struct{})}
+				frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a")))
+				mute, _ := p.Session.Admit(len(frame), Head(frame))
 				mute.Done()
 			}
-			end := p.session.BeginWait(turns.ForMemory)
+			end := p.Session.BeginWait(turns.ForMemory)
 			time.Sleep(tt.wait)
 			end()
-			p.session.Abandoned()
-			r.expectAbandoned(tt.want, 1)
+			p.Session.Abandoned()
+			expectAbandoned(r, tt.want, 1)
 		})
 	}
 }
 
 func TestOnlyRequestsWithAcknowledgementsOvertake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-		topic := r.topic("orders", 1).ID
+		r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
+		topic := r.Topic("orders", 1).ID
 		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}})
 		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
 		hold := func(acks int16) (server.Session, server.Mute) {
 			for {
-				p := r.connect(plainListener)
-				frame := p.frame(kafka.KeyProduce, 13, produceTo("", topic, 0, acks, batch("a")))
-				if m, _ := p.session.Admit(len(frame), head(frame)); m != nil {
-					return p.session, m
+				p := r.Connect(PlainListener)
+				frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", topic, 0, acks, Batch("a")))
+				if m, _ := p.Session.Admit(len(frame), Head(frame)); m != nil {
+					return p.Session, m
 				}
 			}
 		}

@@ -23,21 +23,21 @@ type Broker struct {
 	beforeLoginLog limit.LogLimiter
 	loginLog       limit.LogLimiter
 	rejectionLog   limit.LogLimiter
-	ResponseSlots  limit.Semaphore // limits concurrent work on large responses
-	spareHolds     sync.Pool       // of *sessionHold
+	responseSlots  limit.Semaphore // limits concurrent work on large responses
+	spareHolds     sync.Pool       // of *SessionHold
 	Log            *zap.Logger
 	Audit          *zap.Logger
-	Metrics        *metrics
-	Routes         routes
+	metrics        *metrics
+	routes         routes
 	// crash exits the process after a fatal panic. Tests replace it.
-	Crash func(cause any)
+	crash func(cause any)
 }
 
 // NewBroker returns a broker without routes.
 func NewBroker(o Options, deps Dependencies, log *zap.Logger) *Broker {
-	b := &Broker{Options: o, Dependencies: deps, Log: log.Named("handlers"), Audit: log.Named("audit"), Crash: crash}
+	b := &Broker{Options: o, Dependencies: deps, Log: log.Named("handlers"), Audit: log.Named("audit"), crash: crash}
 	b.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
-	b.ResponseSlots = limit.NewCPUSemaphore()
+	b.responseSlots = limit.NewCPUSemaphore()
 	b.Metadata.Subscribe(b.closeRevokedSessions)
 	b.Metadata.Subscribe(b.closeMovedSessions)
 	b.warnAboutStoredOffsetsTopic()
@@ -46,8 +46,8 @@ func NewBroker(o Options, deps Dependencies, log *zap.Logger) *Broker {
 
 // SetRoutes must be called once, before the first connection.
 func (b *Broker) SetRoutes(table []Route, reg prometheus.Registerer) {
-	b.Routes = indexRoutes(table)
-	b.Metrics = newMetrics(reg, b.Routes, b.Options)
+	b.routes = indexRoutes(table)
+	b.metrics = newMetrics(reg, b.routes, b.Options)
 }
 
 // crash panics on a new goroutine, where nothing can recover.

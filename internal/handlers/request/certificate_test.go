@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"crypto/tls"
@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/credstore"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
@@ -34,13 +35,11 @@ func clientCertState(t testing.TB, subject pkix.Name) *tls.ConnectionState {
 }
 
 // connectTLS opens a connection that has completed its TLS handshake.
-func (r *fixture) connectTLS(l server.Listener, state *tls.ConnectionState) (*peer, error) {
+func connectTLS(r *Fixture, l server.Listener, state *tls.ConnectionState) (*Peer, error) {
 	remote := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 7), Port: 4711}
-	session, err := r.Connect(server.Conn{ID: 1, Listener: l, Remote: remote, Local: remote, TLS: state})
-	return &peer{t: r.t, ctx: r.t.Context(), clientID: "tester", session: session}, err
+	session, err := r.Handlers.Connect(server.Conn{ID: 1, Listener: l, Remote: remote, Local: remote, TLS: state})
+	return &Peer{T: r.T, Ctx: r.T.Context(), ClientID: "tester", Session: session}, err
 }
-
-func (p *peer) principal() string { return p.session.(*request.Session).Principal().Name }
 
 func parseUsers(t testing.TB, file string) *credstore.Snapshot {
 	t.Helper()
@@ -51,8 +50,8 @@ func parseUsers(t testing.TB, file string) *credstore.Snapshot {
 	return users
 }
 
-func withRules(rules string) func(*setup) {
-	return func(s *setup) {
+func withRules(rules string) func(*Setup) {
+	return func(s *Setup) {
 		m, err := auth.ParseMappingRules(rules)
 		if err != nil {
 			panic(err)
@@ -85,24 +84,24 @@ func TestPrincipalOfACertificate(t *testing.T) {
 		{"no name", "DEFAULT", carolByCN, pkix.Name{}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, withRules(c.rules), func(s *setup) { s.credentials = c.users })
-			p, err := r.connectTLS(sslListener, clientCertState(t, c.subject))
+			r := NewFixture(t, withRules(c.rules), func(s *Setup) { s.Credentials = c.users })
+			p, err := connectTLS(r, sslListener, clientCertState(t, c.subject))
 			if c.want == "" {
 				if err == nil {
-					t.Errorf("client was accepted as %s, want an error", p.principal())
+					t.Errorf("client was accepted as %s, want an error", p.Principal())
 				}
 				return
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := p.principal(); got != c.want || !p.session.Established() {
-				t.Errorf("got %q, established %v", got, p.session.Established())
+			if got := p.Principal(); got != c.want || !p.Session.Established() {
+				t.Errorf("got %q, established %v", got, p.Session.Established())
 			}
-			if _, ok := request.LoggedIn(p.session); ok {
+			if _, ok := request.LoggedIn(p.Session); ok {
 				t.Error("LoggedIn reports a certificate as a SASL login")
 			}
-			p.get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
+			p.Get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
 		})
 	}
 }
@@ -124,20 +123,20 @@ func TestLongerSubjects(t *testing.T) {
 		{request.MatchSubject, bob, "bob"},
 		{request.MatchSubject, pkix.Name{CommonName: "CN=bob,O=Shop"}, `CN=CN\=bob\,O\=Shop`},
 	} {
-		r := newFixture(t, func(s *setup) { s.credentials, s.CertificateMatch = users, tt.match })
-		p, err := r.connectTLS(sslListener, clientCertState(t, tt.subject))
+		r := NewFixture(t, func(s *Setup) { s.Credentials, s.CertificateMatch = users, tt.match })
+		p, err := connectTLS(r, sslListener, clientCertState(t, tt.subject))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.principal(); got != tt.want {
+		if got := p.Principal(); got != tt.want {
 			t.Errorf("%s, %v: got %q, want %q", tt.match, tt.subject, got, tt.want)
 		}
 	}
 }
 
 func TestRejectionOfALongerSubjectNamesBothRemedies(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.credentials, s.EntryRequiredFor = carolByCN, []string{request.CertificateLogin} })
-	_, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example", Organization: []string{"Other"}}))
+	r := NewFixture(t, func(s *Setup) { s.Credentials, s.EntryRequiredFor = carolByCN, []string{request.CertificateLogin} })
+	_, err := connectTLS(r, sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example", Organization: []string{"Other"}}))
 	for _, want := range []string{`subject "CN=carol.example,O=Other"`, `set that tlsCN to "CN=carol.example,O=Other"`, "tls.client.match=common-name"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %s", err, want)
@@ -146,9 +145,9 @@ func TestRejectionOfALongerSubjectNamesBothRemedies(t *testing.T) {
 }
 
 func TestMappingErrorMentionsTLSCN(t *testing.T) {
-	r := newFixture(t, withRules("RULE:^CN=(.*),OU=Services$/$1/"), func(s *setup) { s.credentials = carolByCN })
+	r := NewFixture(t, withRules("RULE:^CN=(.*),OU=Services$/$1/"), func(s *Setup) { s.Credentials = carolByCN })
 	for name, hint := range map[string]bool{"carol.example": true, "dave": false} {
-		_, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: name}))
+		_, err := connectTLS(r, sslListener, clientCertState(t, pkix.Name{CommonName: name}))
 		if err == nil || !strings.Contains(err.Error(), "no rule of") || strings.Contains(err.Error(), `the tlsCN of user "carol"`) != hint {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -156,29 +155,29 @@ func TestMappingErrorMentionsTLSCN(t *testing.T) {
 }
 
 func TestWithoutACertificate(t *testing.T) {
-	r := newFixture(t)
-	p, err := r.connectTLS(sslListener, &tls.ConnectionState{})
-	if err != nil || p.principal() != "ANONYMOUS" || !p.session.Established() {
-		t.Errorf("got %q, %v", p.principal(), err)
+	r := NewFixture(t)
+	p, err := connectTLS(r, sslListener, &tls.ConnectionState{})
+	if err != nil || p.Principal() != "ANONYMOUS" || !p.Session.Established() {
+		t.Errorf("got %q, %v", p.Principal(), err)
 	}
 	unverified := clientCertState(t, pkix.Name{CommonName: "a"})
 	unverified.VerifiedChains = nil
-	if _, err := r.connectTLS(sslListener, unverified); err == nil || !strings.Contains(err.Error(), "not verified") {
+	if _, err := connectTLS(r, sslListener, unverified); err == nil || !strings.Contains(err.Error(), "not verified") {
 		t.Errorf("unverified certificate: got %v", err)
 	}
 }
 
 func TestSASLOverridesCertificate(t *testing.T) {
-	r := newFixture(t, withUsers, withRules("RULE:never/x/"))
-	p, err := r.connectTLS(saslSSLListener, clientCertState(t, pkix.Name{CommonName: "carol"}))
-	if err != nil || p.session.Established() {
+	r := NewFixture(t, WithUsers, withRules("RULE:never/x/"))
+	p, err := connectTLS(r, saslSSLListener, clientCertState(t, pkix.Name{CommonName: "carol"}))
+	if err != nil || p.Session.Established() {
 		t.Fatalf("session is established before SASL, or connecting failed: %v", err)
 	}
-	handshake(p, 1, auth.Plain)
-	if resp := authenticate(p, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != 0 {
+	Handshake(p, 1, auth.Plain)
+	if resp := Authenticate(p, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != 0 {
 		t.Fatalf("login failed with %d", resp.ErrorCode)
 	}
-	if user, ok := request.LoggedIn(p.session); !ok || user != "alice" {
+	if user, ok := request.LoggedIn(p.Session); !ok || user != "alice" {
 		t.Errorf("logged in as %q", user)
 	}
 }
@@ -198,21 +197,21 @@ func TestReloadRevokesRemappedCertificates(t *testing.T) {
 		{"tlsCN moved to another user", `{"users":[{"username":"eve","authType":"tls","tlsCN":"carol.example"},{"username":"carol","authType":"tls"}]}`, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, func(s *setup) { s.credentials = carolByCN })
-			carol, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
+			r := NewFixture(t, func(s *Setup) { s.Credentials = carolByCN })
+			carol, err := connectTLS(r, sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
 			if err != nil {
 				t.Fatal(err)
 			}
-			nobody, err := r.connectTLS(sslListener, &tls.ConnectionState{})
+			nobody, err := connectTLS(r, sslListener, &tls.ConnectionState{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			next := parseUsers(t, c.file)
-			match := r.RevokedSessions(r.users, next)
-			if got := match(carol.session); got != c.ends {
+			match := r.RevokedSessions(r.Users, next)
+			if got := match(carol.Session); got != c.ends {
 				t.Errorf("revoked = %v", got)
 			}
-			if match(nobody.session) {
+			if match(nobody.Session) {
 				t.Error("an anonymous session was revoked")
 			}
 		})
@@ -221,19 +220,19 @@ func TestReloadRevokesRemappedCertificates(t *testing.T) {
 
 // A reload right after the handshake misses the session, so its first request must fail.
 func TestReloadBeforeFirstRequest(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.credentials = carolByCN })
-	early, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
+	r := NewFixture(t, func(s *Setup) { s.Credentials = carolByCN })
+	early, err := connectTLS(r, sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	late, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
+	late, err := connectTLS(r, sslListener, clientCertState(t, pkix.Name{CommonName: "carol.example"}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	late.get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
-	r.users = parseUsers(t, `{"users":[]}`)
-	if _, err := early.try(kafka.KeyMetadata, 1, &message.MetadataRequest{}); err == nil {
+	late.Get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
+	r.Users = parseUsers(t, `{"users":[]}`)
+	if _, err := early.Try(kafka.KeyMetadata, 1, &message.MetadataRequest{}); err == nil {
 		t.Error("the first request succeeded, want an error")
 	}
-	late.get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
+	late.Get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
 }

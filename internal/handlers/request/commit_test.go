@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
@@ -25,22 +26,22 @@ func codesIn(m codec.Message, array string) []kafka.Code {
 }
 
 // disconnect cancels the connection's context.
-func (p *peer) disconnect() {
-	ended, end := context.WithCancel(p.ctx)
+func disconnect(p *Peer) {
+	ended, end := context.WithCancel(p.Ctx)
 	end()
-	p.ctx = ended
+	p.Ctx = ended
 }
 
 // The test holds the commit lock and the client's context is canceled, so a request that
 // waited for the lock would return a different error.
 func TestDeniedRequestsSkipCommitLock(t *testing.T) {
-	r := newFixture(t, withACLs)
-	id := r.topic("there", 1).ID
-	name, missing := "there", newTopicID()
+	r := NewFixture(t, WithACLs)
+	id := r.Topic("there", 1).ID
+	name, missing := "there", NewTopicID()
 	denied, invalid := kafka.TopicAuthorizationFailed, kafka.InvalidRequest
 	cluster := kafka.ClusterAuthorizationFailed
-	alice := r.connectAs("alice")
-	alice.disconnect()
+	alice := r.ConnectAs("alice")
+	disconnect(alice)
 	_, err := r.Metadata.Update(t.Context(), func(*metadata.Draft) error {
 		for _, c := range []struct {
 			key     kafka.APIKey
@@ -49,7 +50,7 @@ func TestDeniedRequestsSkipCommitLock(t *testing.T) {
 			array   string
 			want    []kafka.Code
 		}{
-			{kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1), newTopic("y", 1, 1), newTopic("z", 1, 1), newTopic("y", 1, 1)}},
+			{kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{NewTopic("x", 1, 1), NewTopic("y", 1, 1), NewTopic("z", 1, 1), NewTopic("y", 1, 1)}},
 				"Topics", []kafka.Code{denied, invalid, denied}},
 			{kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "x", Count: 2}, {Name: "there", Count: 2}, {Name: "x", Count: 2}}},
 				"Results", []kafka.Code{invalid, denied}},
@@ -59,15 +60,15 @@ func TestDeniedRequestsSkipCommitLock(t *testing.T) {
 			{kafka.KeyAlterConfigs, 2, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{{ResourceType: 2, ResourceName: "there"}, {ResourceType: 4, ResourceName: "1"}, {ResourceType: 3}}},
 				"Responses", []kafka.Code{denied, cluster, invalid}},
 			{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-				configOps(2, "there", "retention.ms=5"), configOps(4, ""), configOps(8, "1", "root=DEBUG"), configOps(2, "x"), configOps(2, "x"),
+				ConfigOps(2, "there", "retention.ms=5"), ConfigOps(4, ""), ConfigOps(8, "1", "root=DEBUG"), ConfigOps(2, "x"), ConfigOps(2, "x"),
 			}}, "Responses", []kafka.Code{denied, cluster, cluster, invalid, invalid}},
-			{kafka.KeyCreateAcls, 3, &message.CreateAclsRequest{Creations: []message.CreateAclsCreation{rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "x")}}, "Results", []kafka.Code{cluster}},
+			{kafka.KeyCreateAcls, 3, &message.CreateAclsRequest{Creations: []message.CreateAclsCreation{Rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "x")}}, "Results", []kafka.Code{cluster}},
 			{kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1}}}, "FilterResults", []kafka.Code{cluster}},
-			{kafka.KeyAlterUserScramCredentials, 0, scramOps("a:1", "b:1"), "Results", []kafka.Code{cluster, cluster}},
-			{kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{entry("user=a", kafka.ProducerByteRate, 5.0)}}, "Entries", []kafka.Code{cluster}},
+			{kafka.KeyAlterUserScramCredentials, 0, ScramOps("a:1", "b:1"), "Results", []kafka.Code{cluster, cluster}},
+			{kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{Entry("user=a", kafka.ProducerByteRate, 5.0)}}, "Entries", []kafka.Code{cluster}},
 			{kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("x")}}, AllowAutoTopicCreation: true}, "Topics", []kafka.Code{denied}},
 		} {
-			if diff := cmp.Diff(c.want, codesIn(alice.send(c.key, c.version, c.req).message, c.array)); diff != "" {
+			if diff := cmp.Diff(c.want, codesIn(alice.Send(c.key, c.version, c.req).Message, c.array)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", fmt.Sprint(c.key, " ", c.version), diff)
 			}
 		}
@@ -79,9 +80,9 @@ func TestDeniedRequestsSkipCommitLock(t *testing.T) {
 }
 
 func TestPartiallyAuthorizedRequests(t *testing.T) {
-	r := newFixture(t, withAuthorizer("ALTER TOPIC:b", "DELETE TOPIC:b", "ALTER_CONFIGS TOPIC:b", "DELETE TOPIC:none"))
-	a, b := r.topic("a", 1).ID, r.topic("b", 1).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t, WithAuthorizer("ALTER TOPIC:b", "DELETE TOPIC:b", "ALTER_CONFIGS TOPIC:b", "DELETE TOPIC:none"))
+	a, b := r.Topic("a", 1).ID, r.Topic("b", 1).ID
+	p := r.Connect(PlainListener)
 	for _, c := range []struct {
 		key     kafka.APIKey
 		version int16
@@ -92,12 +93,12 @@ func TestPartiallyAuthorizedRequests(t *testing.T) {
 		{kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "a", Count: 2}, {Name: "b", Count: 2}}},
 			"Results", []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError}},
 		{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-			configOps(2, "a", "retention.ms=5"), configOps(2, "b", "retention.ms=5"),
+			ConfigOps(2, "a", "retention.ms=5"), ConfigOps(2, "b", "retention.ms=5"),
 		}}, "Responses", []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError}},
 		{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{TopicID: a}, {TopicID: b}, {Name: new("none")}}},
 			"Responses", []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError, kafka.UnknownTopicOrPartition}},
 	} {
-		if diff := cmp.Diff(c.want, codesIn(p.send(c.key, c.version, c.req).message, c.array)); diff != "" {
+		if diff := cmp.Diff(c.want, codesIn(p.Send(c.key, c.version, c.req).Message, c.array)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", c.key, diff)
 		}
 	}
@@ -107,10 +108,10 @@ func TestPartiallyAuthorizedRequests(t *testing.T) {
 }
 
 func TestDisconnectBeforeCommitChangesNothing(t *testing.T) {
-	r := newFixture(t)
-	r.topic("a", 1)
-	p := r.connect(plainListener)
-	p.disconnect()
+	r := NewFixture(t)
+	r.Topic("a", 1)
+	p := r.Connect(PlainListener)
+	disconnect(p)
 	_, err := r.Metadata.Update(t.Context(), func(*metadata.Draft) error {
 		for _, c := range []struct {
 			key     kafka.APIKey
@@ -118,12 +119,12 @@ func TestDisconnectBeforeCommitChangesNothing(t *testing.T) {
 			req     codec.Message
 			array   string
 		}{
-			{kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1)}}, "Topics"},
+			{kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{NewTopic("x", 1, 1)}}, "Topics"},
 			{kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "a", Count: 2}}}, "Results"},
 			{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{Name: new("a")}}}, "Responses"},
-			{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{configOps(2, "a", "retention.ms=5")}}, "Responses"},
+			{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{ConfigOps(2, "a", "retention.ms=5")}}, "Responses"},
 		} {
-			if got := codesIn(p.send(c.key, c.version, c.req).message, c.array); got[0] != kafka.UnknownServerError {
+			if got := codesIn(p.Send(c.key, c.version, c.req).Message, c.array); got[0] != kafka.UnknownServerError {
 				t.Errorf("%s: %v", c.key, got)
 			}
 		}

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
@@ -13,24 +14,24 @@ import (
 
 func TestWhoseTurnsAConnectionTakes(t *testing.T) {
 	r := withLimitedTeams(t, "weight", "3")
-	expect := func(c *peer, clientID string, want turns.Tenant) {
+	expect := func(c *Peer, clientID string, want turns.Tenant) {
 		t.Helper()
-		c.clientID = clientID
-		c.get(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}, &message.ListGroupsResponse{})
-		if got := c.session.Tenant(); got != want {
+		c.ClientID = clientID
+		c.Get(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}, &message.ListGroupsResponse{})
+		if got := c.Session.Tenant(); got != want {
 			t.Errorf("client %s: got %+v, want %+v", clientID, got, want)
 		}
 	}
-	shop, bank := r.sessionOf("shop"), r.sessionOf("bank")
+	shop, bank := r.SessionOf("shop"), r.SessionOf("bank")
 	expect(shop, "cart", turns.Tenant{Pool: "shop", Weight: 3})
-	expect(r.sessionOf("shop.ci"), "loader", turns.Tenant{Pool: "shop", Weight: 3})
-	expect(r.sessionOf("alice"), "script", turns.Tenant{User: "alice", Weight: 1})
-	expect(r.connect(plainListener), "kcat", turns.Tenant{User: kafka.Anonymous.Name, ClientID: "kcat", Weight: 1})
+	expect(r.SessionOf("shop.ci"), "loader", turns.Tenant{Pool: "shop", Weight: 3})
+	expect(r.SessionOf("alice"), "script", turns.Tenant{User: "alice", Weight: 1})
+	expect(r.Connect(PlainListener), "kcat", turns.Tenant{User: kafka.Anonymous.Name, ClientID: "kcat", Weight: 1})
 
-	heavier := team("shop", "shop")
+	heavier := Team("shop", "shop")
 	heavier.Configs["weight"] = "5"
-	r.commit(heavier)
-	r.activateTenants()
+	r.Commit(heavier)
+	activateTenants(r)
 	expect(shop, "cart", turns.Tenant{Pool: "shop", Weight: 5})
 	expect(bank, "ledger", turns.Tenant{Pool: "bank", Weight: 3})
 }
@@ -38,10 +39,10 @@ func TestWhoseTurnsAConnectionTakes(t *testing.T) {
 func TestWaitShowsOnlyForItsTenantAndApplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := withLimitedTeams(t, "weight", "1")
-		connect := func(user, clientID string) *peer {
-			c := r.sessionOf(user)
-			c.clientID = clientID
-			c.get(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}, &message.ListGroupsResponse{})
+		connect := func(user, clientID string) *Peer {
+			c := r.SessionOf(user)
+			c.ClientID = clientID
+			c.Get(kafka.KeyListGroups, 4, &message.ListGroupsRequest{}, &message.ListGroupsResponse{})
 			return c
 		}
 		expect := func(name string, want turns.Waiting) {
@@ -62,7 +63,7 @@ func TestWaitShowsOnlyForItsTenantAndApplication(t *testing.T) {
 		connect("bank", "loader-2")
 		connect("shop", "cart")
 		connect("shop", "loader-1")
-		end := connect("shop", "loader-2").session.BeginWait(turns.ForDisk)
+		end := connect("shop", "loader-2").Session.BeginWait(turns.ForDisk)
 		time.Sleep(5500 * time.Millisecond)
 		end()
 		time.Sleep(500 * time.Millisecond)

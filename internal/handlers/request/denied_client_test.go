@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"strings"
@@ -11,13 +11,14 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 )
 
 // rejections returns the rejected clients by "USER/CLIENT-ID".
-func (r *fixture) rejections() map[string]*usage.Rejection {
+func rejections(r *Fixture) map[string]*usage.Rejection {
 	all := map[string]*usage.Rejection{}
 	for _, c := range r.Quotas.Usage(time.Now(), report.UsageFilter{Rejected: true}).Clients {
 		all[c.User+"/"+c.ClientID] = c.Rejected
@@ -25,14 +26,14 @@ func (r *fixture) rejections() map[string]*usage.Rejection {
 	return all
 }
 
-func (r *fixture) wantDenied(client string, want *usage.Permission) {
-	r.t.Helper()
+func wantDenied(r *Fixture, client string, want *usage.Permission) {
+	r.T.Helper()
 	var got *usage.Permission
-	if rejection := r.rejections()[client]; rejection != nil {
+	if rejection := rejections(r)[client]; rejection != nil {
 		got = rejection.Denied
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		r.t.Errorf("the denial of %s (-want +got):\n%s", client, diff)
+		r.T.Errorf("the denial of %s (-want +got):\n%s", client, diff)
 	}
 }
 
@@ -64,7 +65,7 @@ func TestDeniedClientShowsAsRejected(t *testing.T) {
 	}{
 		{"topic", kafka.KeyMetadata, lookUpTopic("orders"),
 			permission("alice", "DESCRIBE", "TOPIC:orders", "--producer --topic orders", "--operation read --topic orders")},
-		{"write", kafka.KeyProduce, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")),
+		{"write", kafka.KeyProduce, ProduceTo("orders", kafka.TopicID{}, 0, 1, Batch("a")),
 			permission("alice", "WRITE", "TOPIC:orders", "--producer --topic orders")},
 		{"idempotence", kafka.KeyInitProducerID, initIdempotent,
 			permission("alice", "IDEMPOTENT_WRITE", "CLUSTER:kafka-cluster", "--operation idempotent-write --cluster")},
@@ -82,124 +83,124 @@ func TestDeniedClientShowsAsRejected(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newFixture(t, withACLs)
-			r.topic("orders", 1)
-			createACLs(r.connectAs("admin"), rule("User:alice", kafka.OpAll, kafka.ResourceTopic, "secret", deny))
-			r.connectAs("alice").send(test.key, 3, test.req)
-			r.wantDenied("alice/tester", test.want)
+			r := NewFixture(t, WithACLs)
+			r.Topic("orders", 1)
+			CreateACLs(r.ConnectAs("admin"), Rule("User:alice", kafka.OpAll, kafka.ResourceTopic, "secret", Deny))
+			r.ConnectAs("alice").Send(test.key, 3, test.req)
+			wantDenied(r, "alice/tester", test.want)
 		})
 	}
 }
 
 func TestDenialOfATopicOutlastsThatOfIdempotence(t *testing.T) {
-	r := newFixture(t, withACLs)
-	p := r.connectAs("alice")
-	p.send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
-	p.send(kafka.KeyInitProducerID, 3, initIdempotent)
-	r.wantDenied("alice/tester", permission("alice", "WRITE", "TOPIC:orders", "--producer --topic orders"))
+	r := NewFixture(t, WithACLs)
+	p := r.ConnectAs("alice")
+	p.Send(kafka.KeyProduce, 9, ProduceTo("orders", kafka.TopicID{}, 0, 1, Batch("a")))
+	p.Send(kafka.KeyInitProducerID, 3, initIdempotent)
+	wantDenied(r, "alice/tester", permission("alice", "WRITE", "TOPIC:orders", "--producer --topic orders"))
 }
 
 func TestLookupsOfAToolAreNoRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withACLs)
+		r := NewFixture(t, WithACLs)
 		want := permission("alice", "DESCRIBE", "GROUP:g", "--operation read --group g")
-		r.connectAs("alice").send(kafka.KeyListGroups, 3, &message.ListGroupsRequest{})
-		tool := r.connectAs("alice") // another connection
-		tool.send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
-		tool.send(kafka.KeyMetadata, 3, lookUpTopic("orders"))
-		r.wantDenied("alice/tester", nil)
+		r.ConnectAs("alice").Send(kafka.KeyListGroups, 3, &message.ListGroupsRequest{})
+		tool := r.ConnectAs("alice") // another connection
+		tool.Send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
+		tool.Send(kafka.KeyMetadata, 3, lookUpTopic("orders"))
+		wantDenied(r, "alice/tester", nil)
 
-		consumer := r.connectAs("alice")
-		consumer.clientID = "consumer"
-		consumer.send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
-		r.wantDenied("alice/consumer", want)
+		consumer := r.ConnectAs("alice")
+		consumer.ClientID = "consumer"
+		consumer.Send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
+		wantDenied(r, "alice/consumer", want)
 
 		time.Sleep(5 * time.Minute) // a service that has listed only at its start
-		tool.send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
-		r.wantDenied("alice/tester", want)
+		tool.Send(kafka.KeyFindCoordinator, 3, lookUpGroup("g"))
+		wantDenied(r, "alice/tester", want)
 	})
 }
 
 func TestDenialInANamespaceHasTheFullName(t *testing.T) {
-	r := withNamespaces(t)
-	restricted := team("shop", "shop")
+	r := WithNamespaces(t)
+	restricted := Team("shop", "shop")
 	restricted.Configs["namespace"] = "true"
 	restricted.Configs["access"] = "acl"
 	restricted.Configs["imports"] = "bank.orders"
-	r.commit(restricted)
-	p := r.sessionOf("shop.app")
-	p.send(kafka.KeyInitProducerID, 3, initIdempotent)
-	r.wantDenied("shop.app/tester", permission("", "IDEMPOTENT_WRITE", "CLUSTER:kafka-cluster"))
-	p.send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
-	r.wantDenied("shop.app/tester", permission("shop.app", "WRITE", "TOPIC:shop.orders", "--producer --topic shop.orders"))
-	p.send(kafka.KeyProduce, 9, produceTo("bank.orders", kafka.TopicID{}, 0, 1, batch("a")))
-	r.wantNoCommand("shop.app/tester", "no member")
-	p.send(kafka.KeyMetadata, 3, lookUpTopic("bank.orders"))
-	r.wantDenied("shop.app/tester", permission("shop.app", "DESCRIBE", "TOPIC:bank.orders", "--operation read --topic bank.orders"))
+	r.Commit(restricted)
+	p := r.SessionOf("shop.app")
+	p.Send(kafka.KeyInitProducerID, 3, initIdempotent)
+	wantDenied(r, "shop.app/tester", permission("", "IDEMPOTENT_WRITE", "CLUSTER:kafka-cluster"))
+	p.Send(kafka.KeyProduce, 9, ProduceTo("orders", kafka.TopicID{}, 0, 1, Batch("a")))
+	wantDenied(r, "shop.app/tester", permission("shop.app", "WRITE", "TOPIC:shop.orders", "--producer --topic shop.orders"))
+	p.Send(kafka.KeyProduce, 9, ProduceTo("bank.orders", kafka.TopicID{}, 0, 1, Batch("a")))
+	wantNoCommand(r, "shop.app/tester", "no member")
+	p.Send(kafka.KeyMetadata, 3, lookUpTopic("bank.orders"))
+	wantDenied(r, "shop.app/tester", permission("shop.app", "DESCRIBE", "TOPIC:bank.orders", "--operation read --topic bank.orders"))
 }
 
-func (r *fixture) wantNoCommand(client, advice string) {
-	r.t.Helper()
-	if got := r.rejections()[client]; got == nil || got.Denied.Commands != nil || !strings.Contains(got.Denied.Advice, advice) {
-		r.t.Errorf("%s: got %+v, want no command and the advice %q", client, got, advice)
+func wantNoCommand(r *Fixture, client, advice string) {
+	r.T.Helper()
+	if got := rejections(r)[client]; got == nil || got.Denied.Commands != nil || !strings.Contains(got.Denied.Advice, advice) {
+		r.T.Errorf("%s: got %+v, want no command and the advice %q", client, got, advice)
 	}
 }
 
 func TestNoCommandOpensATopicToOtherTeamsOrToEveryone(t *testing.T) {
-	r := newFixture(t, withACLs)
-	r.commit(team("shop", "shop"))
-	r.connectAs("alice").send(kafka.KeyMetadata, 3, lookUpTopic("shop.orders"))
-	r.wantNoCommand("alice/tester", "no member")
-	r.connect(plainListener).send(kafka.KeyMetadata, 3, lookUpTopic("orders"))
-	r.wantNoCommand("ANONYMOUS/tester", "no login")
+	r := NewFixture(t, WithACLs)
+	r.Commit(Team("shop", "shop"))
+	r.ConnectAs("alice").Send(kafka.KeyMetadata, 3, lookUpTopic("shop.orders"))
+	wantNoCommand(r, "alice/tester", "no member")
+	r.Connect(PlainListener).Send(kafka.KeyMetadata, 3, lookUpTopic("orders"))
+	wantNoCommand(r, "ANONYMOUS/tester", "no login")
 }
 
-func (r *fixture) failLogin(clientID, user string) {
-	p := r.connect(saslListener)
-	p.clientID = clientID
-	handshake(p, 1, auth.Plain)
-	authenticate(p, 2, "\x00"+user+"\x00outdated")
+func failLogin(r *Fixture, clientID, user string) {
+	p := r.Connect(SASLListener)
+	p.ClientID = clientID
+	Handshake(p, 1, auth.Plain)
+	Authenticate(p, 2, "\x00"+user+"\x00outdated")
 }
 
 func TestFailedLoginShowsAsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withACLs)
-		r.failLogin("first", "alice")
-		r.failLogin("billing", "alice")
-		r.failLogin("typo", "a-password")
-		r.connectAs("alice") // with another client ID
+		r := NewFixture(t, WithACLs)
+		failLogin(r, "first", "alice")
+		failLogin(r, "billing", "alice")
+		failLogin(r, "typo", "a-password")
+		r.ConnectAs("alice") // with another client ID
 		failure := &usage.Rejection{
 			At: time.Now().UTC(), Error: "SASL_AUTHENTICATION_FAILED", Message: "login from 10.0.0.7: " + auth.InvalidCredentials().Error(),
 		}
-		if diff := cmp.Diff(map[string]*usage.Rejection{"alice/billing": failure, "_unknown/typo": failure}, r.rejections()); diff != "" {
+		if diff := cmp.Diff(map[string]*usage.Rejection{"alice/billing": failure, "_unknown/typo": failure}, rejections(r)); diff != "" {
 			t.Errorf("rejections (-want +got):\n%s", diff)
 		}
 		time.Sleep(usage.RejectionWindow)
-		if got := r.rejections(); len(got) > 0 {
+		if got := rejections(r); len(got) > 0 {
 			t.Errorf("after a minute: got %v, want none", got)
 		}
 	})
 }
 
 func TestClientThatTriesSeveralMechanismsIsNotRejected(t *testing.T) {
-	r := newFixture(t, withACLs)
-	handshake(r.connect(saslListener), 1, "GSSAPI")
-	r.failLogin("tester", "alice")
-	if got := r.rejections(); got["_unknown/tester"] == nil || got["alice/tester"] == nil {
+	r := NewFixture(t, WithACLs)
+	Handshake(r.Connect(SASLListener), 1, "GSSAPI")
+	failLogin(r, "tester", "alice")
+	if got := rejections(r); got["_unknown/tester"] == nil || got["alice/tester"] == nil {
 		t.Errorf("got %v, want both attempts", got)
 	}
-	r.connectAs("alice")
-	if got := r.rejections(); len(got) > 0 {
+	r.ConnectAs("alice")
+	if got := rejections(r); len(got) > 0 {
 		t.Errorf("after the login: got %v, want none", got)
 	}
 }
 
 func TestClientWithoutALoginShowsAsRejected(t *testing.T) {
-	r := newFixture(t, withACLs)
-	if _, err := r.connect(saslListener).try(kafka.KeyMetadata, 3, lookUpTopic("orders")); err == nil {
+	r := NewFixture(t, WithACLs)
+	if _, err := r.Connect(SASLListener).Try(kafka.KeyMetadata, 3, lookUpTopic("orders")); err == nil {
 		t.Fatal("the request was served")
 	}
-	if got := r.rejections()["_unknown/tester"]; got == nil || !strings.Contains(got.Message, "Metadata request before authentication") {
+	if got := rejections(r)["_unknown/tester"]; got == nil || !strings.Contains(got.Message, "Metadata request before authentication") {
 		t.Errorf("got %+v, want the request that came instead of a login", got)
 	}
 }

@@ -31,7 +31,7 @@ func (c *Call) Code(err error) kafka.Code {
 }
 
 func (b *Broker) CountError(r *Route, code kafka.Code) {
-	b.Metrics.Errors.WithLabelValues(r.Name, code.String()).Inc()
+	b.metrics.errors.WithLabelValues(r.Name, code.String()).Inc()
 }
 
 // ErrorMessage returns the client-visible text of err, or nil if there is none.
@@ -43,7 +43,7 @@ func ErrorMessage(err error) *string {
 	return &msg
 }
 
-// LimitMessage is errorMessage for an error that a tenant's limit may have caused. A client that
+// LimitMessage is ErrorMessage for an error that a tenant's limit may have caused. A client that
 // uses a shared topic or group does not learn its owner's name, limits or usage.
 func (c *Call) LimitMessage(err error) *string {
 	if err == nil {

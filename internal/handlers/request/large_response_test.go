@@ -1,6 +1,7 @@
-package handlers
+package request_test
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,18 +11,19 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit"
+	"kaasd/internal/server"
 )
 
 // Large responses wait for a CPU slot and release it. Small responses, Produce and Fetch
 // do not need one of these slots.
 func TestLargeResponsesNeedCPUSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		r.topic("orders", 2000)
-		r.ResponseSlots = semaphore.NewWeighted(1)
-		r.ResponseSlots.TryAcquire(1)
+		r := NewFixture(t)
+		r.Topic("orders", 2000)
+		r.SetResponseSlots(semaphore.NewWeighted(1))
+		r.ResponseSlots().TryAcquire(1)
 		var responded atomic.Int32
 		for key, requested := range map[kafka.APIKey]struct {
 			version int16
@@ -31,77 +33,55 @@ func TestLargeResponsesNeedCPUSlot(t *testing.T) {
 			kafka.KeyDescribeLogDirs:         {4, &message.DescribeLogDirsRequest{}},
 			kafka.KeyDescribeTopicPartitions: {0, &message.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2000}},
 		} {
-			p := r.connect(plainListener)
+			p := r.Connect(PlainListener)
 			go func() {
-				p.send(key, requested.version, requested.req)
+				p.Send(key, requested.version, requested.req)
 				responded.Add(1)
 			}()
 			synctest.Wait()
 		}
-		p := r.connect(plainListener)
-		p.send(kafka.KeyFetch, 12, wideFetch("orders", 2000))
-		p.send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
-		p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("none")}}})
+		p := r.Connect(PlainListener)
+		p.Send(kafka.KeyFetch, 12, WideFetch("orders", 2000))
+		p.Send(kafka.KeyProduce, 9, ProduceTo("orders", kafka.TopicID{}, 0, 1, Batch("a")))
+		p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("none")}}})
 		synctest.Wait()
 		if n := responded.Load(); n != 0 {
 			t.Errorf("%d large responses were built without a slot", n)
 		}
-		r.ResponseSlots.Release(1)
+		r.ResponseSlots().Release(1)
 		synctest.Wait()
-		if n := responded.Load(); n != 3 || !isFree(r.ResponseSlots) {
-			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, isFree(r.ResponseSlots))
+		if n := responded.Load(); n != 3 || !IsFree(r.ResponseSlots()) {
+			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, IsFree(r.ResponseSlots()))
 		}
 	})
 }
 
-// wideFetch returns a fetch of many partitions that does not wait.
-func wideFetch(topic string, partitions int32) *message.FetchRequest {
-	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
-	for i := int32(1); i < partitions; i++ {
-		p := req.Topics[0].Partitions[0]
-		p.Partition = i
-		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
-	}
-	return req
+// writeSizes records the largest write and the total bytes written.
+type writeSizes struct{ largest, total int }
+
+func (w *writeSizes) Write(p []byte) (int, error) {
+	w.largest, w.total = max(w.largest, len(p)), w.total+len(p)
+	return len(p), nil
 }
 
-// Only a fetch of many partitions needs a CPU slot, and it releases the slot while it
-// waits for records.
-func TestWideFetchesNeedCPUSlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		r.topic("orders", 2000)
-		r.Fetch.Slots = semaphore.NewWeighted(1)
-		r.Fetch.Slots.TryAcquire(1)
-		r.connect(plainListener).send(kafka.KeyFetch, 12, wideFetch("orders", 10))
-		var responded atomic.Bool
-		p := r.connect(plainListener)
-		go func() {
-			req := wideFetch("orders", 2000)
-			req.MaxWaitMs = 10_000
-			p.send(kafka.KeyFetch, 12, req)
-			responded.Store(true)
-		}()
-		synctest.Wait()
-		if responded.Load() {
-			t.Error("a wide fetch completed without a slot")
-		}
-		r.Fetch.Slots.Release(1)
-		synctest.Wait()
-		if responded.Load() || !isFree(r.Fetch.Slots) {
-			t.Error("the fetch does not wait for records, or holds its slot while waiting")
-		}
-		time.Sleep(11 * time.Second)
-		if !responded.Load() || !isFree(r.Fetch.Slots) {
-			t.Errorf("responded = %t, free slot = %t, want both", responded.Load(), isFree(r.Fetch.Slots))
-		}
-	})
-}
-
-func isFree(s limit.Semaphore) bool {
-	if !s.TryAcquire(1) {
-		return false
+func TestLargeResponsesAreWrittenInChunks(t *testing.T) {
+	p := NewFixture(t).Connect(PlainListener)
+	var topics []message.MetadataRequestTopic
+	for i := range 20_000 {
+		name := fmt.Sprintf("no-such-topic-%d", i)
+		topics = append(topics, message.MetadataRequestTopic{Name: &name})
 	}
-	s.Release(1)
-	return true
+	frame := p.Frame(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: topics})
+	response, err := p.Session.Serve(p.Ctx, &server.Request{Frame: frame, Received: time.Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Payload.Release()
+	var w writeSizes
+	if _, err := response.Payload.WriteTo(&w); err != nil {
+		t.Fatal(err)
+	}
+	if w.total != response.Payload.Size() || w.total < 500<<10 || w.largest > 80<<10 {
+		t.Errorf("wrote %d bytes with Size() = %d and a largest write of %d", w.total, response.Payload.Size(), w.largest)
+	}
 }

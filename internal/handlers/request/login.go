@@ -50,7 +50,7 @@ func (s *Session) Principal() kafka.Principal {
 
 // Caller identifies the client to the authorizer.
 func (s *Session) Caller() auth.Caller {
-	return auth.Caller{Principal: s.Principal(), Addr: s.Addr, Delegated: s.login.Load().DelegationTokenID() != ""}
+	return auth.Caller{Principal: s.Principal(), Addr: s.addr, Delegated: s.login.Load().DelegationTokenID() != ""}
 }
 
 // LoggedIn returns the SASL user of a session, so that the sessions of revoked users can

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"crypto/pbkdf2"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"kaasd/internal/auth"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 )
 
@@ -15,19 +16,19 @@ import (
 func BenchmarkScramLogin(b *testing.B) {
 	for _, m := range kafka.ScramMechanisms {
 		b.Run(m.String(), func(b *testing.B) {
-			r := newFixture(b)
-			c, err := kafka.NewScramCredential(m, "secret", testSalt, 8192)
+			r := NewFixture(b)
+			c, err := kafka.NewScramCredential(m, "secret", Salt, 8192)
 			if err != nil {
 				b.Fatal(err)
 			}
 			r.Secrets = oneScram{"alice", c}
-			client := newScramClient(b, m, "secret", testSalt, 8192)
+			client := newScramClient(b, m, "secret", Salt, 8192)
 			b.ReportAllocs()
 			for b.Loop() {
-				p := r.connect(saslListener)
-				handshake(p, 1, m.String())
-				first := authenticate(p, 2, "n,,n=alice,r=abc")
-				if got := authenticate(p, 2, client.final(string(first.AuthBytes))); got.ErrorCode != kafka.NoError {
+				p := r.Connect(SASLListener)
+				Handshake(p, 1, m.String())
+				first := Authenticate(p, 2, "n,,n=alice,r=abc")
+				if got := Authenticate(p, 2, client.final(string(first.AuthBytes))); got.ErrorCode != kafka.NoError {
 					b.Fatal(*got.ErrorMessage)
 				}
 			}

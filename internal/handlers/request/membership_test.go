@@ -1,7 +1,6 @@
-package handlers
+package request_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/classic"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
@@ -21,18 +21,18 @@ import (
 // serialConn simulates a server connection: it handles requests in order and pauses
 // while muted.
 type serialConn struct {
-	peer    *peer
+	peer    *Peer
 	waiting chan func()
 	longest time.Duration // longest mute
 }
 
-func (r *fixture) connectSerial(running *sync.WaitGroup) *serialConn {
-	w := &serialConn{peer: r.connect(plainListener), waiting: make(chan func(), 100)}
+func connectSerial(r *Fixture, running *sync.WaitGroup) *serialConn {
+	w := &serialConn{peer: r.Connect(PlainListener), waiting: make(chan func(), 100)}
 	running.Go(func() {
 		for serve := range w.waiting {
 			serve()
 		}
-		w.peer.session.End()
+		w.peer.Session.End()
 	})
 	return w
 }
@@ -41,11 +41,11 @@ func (r *fixture) connectSerial(running *sync.WaitGroup) *serialConn {
 func (w *serialConn) do(key kafka.APIKey, version int16, req codec.Message) codec.Message {
 	response := make(chan codec.Message, 1)
 	w.waiting <- func() {
-		got := w.peer.send(key, version, req)
-		response <- got.message
-		w.longest = max(w.longest, got.muted())
+		got := w.peer.Send(key, version, req)
+		response <- got.Message
+		w.longest = max(w.longest, got.Muted())
 		if got.Mute != nil {
-			waitOut(got.Mute)
+			WaitOut(got.Mute)
 		}
 	}
 	return <-response
@@ -53,7 +53,7 @@ func (w *serialConn) do(key kafka.APIKey, version int16, req codec.Message) code
 
 // groupScenario describes a throttled consumer group and the expected outcome.
 type groupScenario struct {
-	setup    func(*setup)
+	setup    func(*Setup)
 	entity   []setting // quotas to set
 	key      string
 	batch    int           // bytes
@@ -74,17 +74,17 @@ type groupScenario struct {
 func TestThrottledGroupDoesNotRebalance(t *testing.T) {
 	bytes := kafka.ConsumerByteRate
 	for name, l := range map[string]groupScenario{
-		"separate connections": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 16_000, session: 6 * time.Second, span: 5 * time.Minute,
+		"separate connections": {entity: []setting{{TheUser, 100e3}}, key: bytes, batch: 16_000, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 5 * time.Second, rate: 100e3},
-		"separate connections, large batches": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 1_000_000, session: 6 * time.Second, span: 5 * time.Minute,
+		"separate connections, large batches": {entity: []setting{{TheUser, 100e3}}, key: bytes, batch: 1_000_000, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 31 * time.Second, rate: 100e3},
-		"one connection": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 100_000, shared: true, session: 6 * time.Second, span: 5 * time.Minute,
+		"one connection": {entity: []setting{{TheUser, 100e3}}, key: bytes, batch: 100_000, shared: true, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 5 * time.Second, delayed: 10 * time.Second, rate: 100e3},
-		"one connection, throttle exceeds the session timeout": {entity: []setting{{theUser, 50e3}}, key: bytes, batch: 1_000_000, shared: true,
+		"one connection, throttle exceeds the session timeout": {entity: []setting{{TheUser, 50e3}}, key: bytes, batch: 1_000_000, shared: true,
 			session: 10 * time.Second, span: 20 * time.Minute, longest: 61 * time.Second, delayed: 122 * time.Second, rate: 50e3, warned: 1},
-		"request quota": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000,
+		"request quota": {setup: WithKafkaModel, entity: []setting{{TheUser, 1}}, key: kafka.RequestPercentage, batch: 1000,
 			session: 6 * time.Second, readTime: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: time.Second},
-		"request quota, one connection": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000, shared: true,
+		"request quota, one connection": {setup: WithKafkaModel, entity: []setting{{TheUser, 1}}, key: kafka.RequestPercentage, batch: 1000, shared: true,
 			session: 6 * time.Second, readTime: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,32 +94,32 @@ func TestThrottledGroupDoesNotRebalance(t *testing.T) {
 }
 
 func (l *groupScenario) run(t *testing.T) {
-	r := newFixture(t, func(s *setup) {
-		s.initialDelay = time.Second
+	r := NewFixture(t, func(s *Setup) {
+		s.InitialDelay = time.Second
 		if l.setup != nil {
 			l.setup(s)
 		}
 	})
-	stop := r.runGroups()
+	stop := r.RunGroups()
 	defer stop()
-	id := r.topic("orders", 1).ID
-	fill(t, r, id, 2, l.batch)
+	id := r.Topic("orders", 1).ID
+	Fill(t, r, id, 2, l.batch)
 	for _, s := range l.entity {
 		if l.setup != nil {
-			r.set(entry(s.entity, l.key, s.value))
+			r.Set(Entry(s.entity, l.key, s.value))
 		} else {
-			r.limit(0, s.value)
+			r.Limit(0, s.value)
 		}
 	}
 	var running sync.WaitGroup
 	members := make([]*throttledMember, 3)
 	for i := range members {
-		m := &throttledMember{groupScenario: l, t: t, group: r.connectSerial(&running)}
+		m := &throttledMember{groupScenario: l, t: t, group: connectSerial(r, &running)}
 		m.fetches = m.group
 		if !l.shared {
-			m.fetches = r.connectSerial(&running)
+			m.fetches = connectSerial(r, &running)
 		}
-		m.group.peer.readTime, m.fetches.peer.readTime = l.readTime, l.readTime
+		m.group.peer.ReadTime, m.fetches.peer.ReadTime = l.readTime, l.readTime
 		members[i] = m
 	}
 	generation := joinAll(t, members)
@@ -141,23 +141,12 @@ func (l *groupScenario) run(t *testing.T) {
 
 // oneBatch returns a fetch of at most size bytes.
 func oneBatch(id kafka.TopicID, size int) *message.FetchRequest {
-	req := fetchFrom("", id, 0, 0)
+	req := FetchFrom("", id, 0, 0)
 	req.MaxBytes = int32(size)
 	return req
 }
 
-// runGroups runs the coordinator's timers until stop is called.
-func (r *fixture) runGroups() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error)
-	go func() { ended <- r.groups.Run(ctx) }()
-	return func() {
-		cancel()
-		<-ended
-	}
-}
-
-func (l *groupScenario) check(t *testing.T, r *fixture, members []*throttledMember) {
+func (l *groupScenario) check(t *testing.T, r *Fixture, members []*throttledMember) {
 	t.Helper()
 	read := 0
 	for i, m := range members {
@@ -175,7 +164,7 @@ func (l *groupScenario) check(t *testing.T, r *fixture, members []*throttledMemb
 	if got := float64(read) / l.span.Seconds(); l.rate > 0 && (got < 0.9*l.rate || got > 1.1*l.rate) {
 		t.Errorf("got %.0f bytes/s, want %.0f", got, l.rate)
 	}
-	if got := r.lines.FilterMessageSnippet("longer than the session timeout").Len(); got != l.warned {
+	if got := r.Lines.FilterMessageSnippet("longer than the session timeout").Len(); got != l.warned {
 		t.Errorf("%d warnings, want %d", got, l.warned)
 	}
 }
@@ -223,7 +212,7 @@ func joinAll(t *testing.T, members []*throttledMember) int32 {
 }
 
 func (m *throttledMember) join() *message.JoinGroupRequest {
-	req := joinRequest("g", m.id)
+	req := JoinRequest("g", m.id)
 	req.SessionTimeoutMs = int32(m.session.Milliseconds())
 	return req
 }
@@ -262,40 +251,40 @@ func (m *throttledMember) fetchLoop(req *message.FetchRequest) {
 // active members, and not for those with very long IDs.
 func TestSessionTimeoutResumesAfterMute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		defer r.runGroups()()
-		id := r.topic("orders", 1).ID
-		p := r.connect(plainListener)
+		r := NewFixture(t)
+		defer r.RunGroups()()
+		id := r.Topic("orders", 1).ID
+		p := r.Connect(PlainListener)
 		first := "" // stays active throughout
 		names := ""
 		for i := range request.MaxMemberships + 2 {
-			req := joinRequest(string(rune('a'+i)), "")
+			req := JoinRequest(string(rune('a'+i)), "")
 			names += req.GroupID
-			id := p.newMember(5, req).MemberID
-			p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: req.GroupID, GenerationID: 1, MemberID: id})
+			id := p.NewMember(5, req).MemberID
+			p.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: req.GroupID, GenerationID: 1, MemberID: id})
 			if first == "" {
 				first = id
 			}
-			p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "a", GenerationID: 1, MemberID: first})
+			p.Send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "a", GenerationID: 1, MemberID: first})
 		}
-		p.newMember(5, joinRequest(strings.Repeat("long", request.MaxMemberBytes/4), ""))
+		p.NewMember(5, JoinRequest(strings.Repeat("long", request.MaxMemberBytes/4), ""))
 		held := "a" + names[len("abc"):]
-		r.limit(1, 0)
-		muted := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000)))
+		r.Limit(1, 0)
+		muted := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(100_000)))
 		time.Sleep(time.Minute)
-		if got, want := r.nonEmptyGroups(), held; got != want {
+		if got, want := nonEmptyGroups(r), held; got != want {
 			t.Errorf("after a one-minute mute: groups with members are %q, want %q", got, want)
 		}
 		muted.Mute.Done() // the client disconnects
 		time.Sleep(9 * time.Second)
-		if got, want := r.nonEmptyGroups(), held; got != want {
+		if got, want := nonEmptyGroups(r), held; got != want {
 			t.Errorf("before the session timeout: groups with members are %q, want %q", got, want)
 		}
 		time.Sleep(2 * time.Second)
-		if got := r.nonEmptyGroups(); got != "" {
+		if got := nonEmptyGroups(r); got != "" {
 			t.Errorf("after the session timeout: groups %q still have members", got)
 		}
-		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100))).Mute; got == nil {
+		if got := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(100))).Mute; got == nil {
 			t.Error("the next throttle does not mute")
 		} else if _, held := got.(*request.MemberMute); held {
 			t.Error("the mute pauses members that have left")
@@ -307,46 +296,46 @@ func TestSessionTimeoutResumesAfterMute(t *testing.T) {
 // pauses its session timeout, including a mute on admission.
 func TestMutePausesSessionTimeout(t *testing.T) {
 	for name, c := range map[string]struct {
-		send func(p *peer, id string) codec.Message
+		send func(p *Peer, id string) codec.Message
 		held string
 	}{
-		"nothing": {send: func(*peer, string) codec.Message { return nil }},
-		"join": {held: "g", send: func(p *peer, id string) codec.Message {
-			return p.send(kafka.KeyJoinGroup, 5, joinRequest("g", id)).message
+		"nothing": {send: func(*Peer, string) codec.Message { return nil }},
+		"join": {held: "g", send: func(p *Peer, id string) codec.Message {
+			return p.Send(kafka.KeyJoinGroup, 5, JoinRequest("g", id)).Message
 		}},
-		"sync": {held: "g", send: func(p *peer, id string) codec.Message {
-			return p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
+		"sync": {held: "g", send: func(p *Peer, id string) codec.Message {
+			return p.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id}).Message
 		}},
-		"heartbeat": {held: "g", send: func(p *peer, id string) codec.Message {
-			return p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
+		"heartbeat": {held: "g", send: func(p *Peer, id string) codec.Message {
+			return p.Send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 1, MemberID: id}).Message
 		}},
-		"commit": {held: "g", send: func(p *peer, id string) codec.Message {
-			return p.send(kafka.KeyOffsetCommit, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id,
-				Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}}}}}).message
+		"commit": {held: "g", send: func(p *Peer, id string) codec.Message {
+			return p.Send(kafka.KeyOffsetCommit, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id,
+				Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}}}}}).Message
 		}},
-		"heartbeat of another generation": {send: func(p *peer, id string) codec.Message {
-			return p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 9, MemberID: id}).message
+		"heartbeat of another generation": {send: func(p *Peer, id string) codec.Message {
+			return p.Send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 9, MemberID: id}).Message
 		}},
 	} {
 		for _, before := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", muted on admission ", before), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := newFixture(t)
-					defer r.runGroups()()
-					id := r.topic("orders", 1).ID
-					first, p := r.connect(plainListener), r.connect(plainListener)
-					m := first.newMember(5, joinRequest("g", "")).MemberID
-					first.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: m})
+					r := NewFixture(t)
+					defer r.RunGroups()()
+					id := r.Topic("orders", 1).ID
+					first, p := r.Connect(PlainListener), r.Connect(PlainListener)
+					m := first.NewMember(5, JoinRequest("g", "")).MemberID
+					first.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: m})
 					c.send(p, m)
-					first.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 2, MemberID: m}) // needed if the member rejoined
-					r.limit(1, 0)
+					first.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 2, MemberID: m}) // needed if the member rejoined
+					r.Limit(1, 0)
 					if before {
-						defer r.admissionMute(p, id).Done()
+						defer admissionMute(r, p, id).Done()
 					} else {
-						defer p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000))).Mute.Done()
+						defer p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(100_000))).Mute.Done()
 					}
 					time.Sleep(time.Minute)
-					if got := r.nonEmptyGroups(); got != c.held {
+					if got := nonEmptyGroups(r); got != c.held {
 						t.Errorf("after a one-minute mute: groups with members are %q, want %q", got, c.held)
 					}
 				})
@@ -357,25 +346,25 @@ func TestMutePausesSessionTimeout(t *testing.T) {
 
 // admissionMute puts the quota in debt, uses up the allowance for new connections, and
 // returns the mute of p.
-func (r *fixture) admissionMute(p *peer, id kafka.TopicID) server.Mute {
-	r.t.Helper()
-	req := produceTo("", id, 0, 1, sized(100_000))
-	r.connect(plainListener).send(kafka.KeyProduce, 13, req)
-	for !r.connect(plainListener).produceIfAdmitted(req) {
+func admissionMute(r *Fixture, p *Peer, id kafka.TopicID) server.Mute {
+	r.T.Helper()
+	req := ProduceTo("", id, 0, 1, Sized(100_000))
+	r.Connect(PlainListener).Send(kafka.KeyProduce, 13, req)
+	for !produceIfAdmitted(r.Connect(PlainListener), req) {
 	}
-	frame := p.frame(kafka.KeyProduce, 13, req)
-	mute, err := p.session.Admit(len(frame), head(frame))
+	frame := p.Frame(kafka.KeyProduce, 13, req)
+	mute, err := p.Session.Admit(len(frame), Head(frame))
 	if err != nil || mute == nil {
-		r.t.Fatalf("mute %v, %v", mute, err)
+		r.T.Fatalf("mute %v, %v", mute, err)
 	}
 	return mute
 }
 
 // nonEmptyGroups returns the concatenated IDs of the groups with members.
-func (r *fixture) nonEmptyGroups() (names string) {
-	groups, err := r.groups.List(r.t.Context(), "")
+func nonEmptyGroups(r *Fixture) (names string) {
+	groups, err := r.Coordinator.List(r.T.Context(), "")
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	for _, g := range groups {
 		if g.State != classic.Empty.String() {

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"strings"
@@ -6,27 +6,28 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 )
 
 func TestOneWayIsProduceWithoutAcks(t *testing.T) {
-	p := newFixture(t).connect(plainListener)
+	p := NewFixture(t).Connect(PlainListener)
 	for version := int16(3); version <= 13; version++ {
 		for _, id := range []*string{nil, new(""), new("tx"), new(strings.Repeat("x", 200))} {
 			for _, acks := range []int16{-1, 0, 1} {
-				frame := p.frame(kafka.KeyProduce, version, &message.ProduceRequest{TransactionalID: id, Acks: acks})
-				if got := p.session.OneWay(head(frame)); got != (acks == 0) {
-					t.Errorf("v%d, transactional ID %q, acks=%d: got %t", version, deref(id), acks, got)
+				frame := p.Frame(kafka.KeyProduce, version, &message.ProduceRequest{TransactionalID: id, Acks: acks})
+				if got := p.Session.OneWay(Head(frame)); got != (acks == 0) {
+					t.Errorf("v%d, transactional ID %q, acks=%d: got %t", version, Deref(id), acks, got)
 				}
 			}
 		}
 	}
-	if p.session.OneWay(p.frame(kafka.KeyMetadata, 1, &message.MetadataRequest{Topics: named()})) {
+	if p.Session.OneWay(p.Frame(kafka.KeyMetadata, 1, &message.MetadataRequest{Topics: Named()})) {
 		t.Error("Metadata is one-way")
 	}
-	p.clientID = strings.Repeat("c", 600)
-	if !p.session.OneWay(head(p.frame(kafka.KeyProduce, 9, &message.ProduceRequest{}))) {
+	p.ClientID = strings.Repeat("c", 600)
+	if !p.Session.OneWay(Head(p.Frame(kafka.KeyProduce, 9, &message.ProduceRequest{}))) {
 		t.Error("acks=0 after a long client ID is not one-way")
 	}
 }

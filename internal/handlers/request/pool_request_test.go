@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
@@ -17,70 +18,42 @@ import (
 	"kaasd/test/soak"
 )
 
-// floodPool has the clients with the ID "flood".
-func floodPool(limits tenant.Limits) *policy.Policy {
-	pool := policy.Pool{Limits: limits}
-	pool.Name, pool.Weight = "p", 1
-	pool.Selector = policy.Selector{ClientIDs: []policy.Pattern{"flood"}}
-	return &policy.Policy{Pools: []policy.Pool{pool}}
-}
-
-func (r *fixture) connectWithID(clientID string) *peer {
-	p := r.connect(plainListener)
-	p.clientID = clientID
-	return p
-}
-
-// sitOut waits for a mute as the server does.
-func sitOut(m server.Mute) {
-	if m == nil {
-		return
-	}
-	defer m.Done()
-	for left := m.Remaining(time.Now()); left > 0; left = m.Remaining(time.Now()) {
-		select {
-		case <-time.After(left):
-		case <-m.Changed():
-		}
-	}
-}
-
-// request serves a request as the server does, and returns the mute that follows it.
-func (p *peer) request(key kafka.APIKey, version int16, req codec.Message) server.Mute {
-	frame := p.frame(key, version, req)
-	held, err := p.session.Admit(len(frame), frame)
+// floodRequest serves a request as the server does, and returns the mute that follows it.
+func floodRequest(p *Peer, key kafka.APIKey, version int16, req codec.Message) server.Mute {
+	frame := p.Frame(key, version, req)
+	held, err := p.Session.Admit(len(frame), frame)
 	if err != nil {
-		p.t.Error(err)
+		p.T.Error(err)
 	}
-	sitOut(held)
-	resp, err := p.session.Serve(p.ctx, &server.Request{Frame: frame, Received: time.Now()})
+	SitOut(held)
+	resp, err := p.Session.Serve(p.Ctx, &server.Request{Frame: frame, Received: time.Now()})
 	if err != nil {
-		p.t.Error(err)
+		p.T.Error(err)
 	}
 	return resp.Mute
 }
 
 // flood repeats a request on 20 connections, or on a new one each time. It calls during while
 // they run, and returns the requests per second of ten minutes.
-func (r *fixture) flood(key kafka.APIKey, version int16, req codec.Message, reconnect bool, during func()) float64 {
+func flood(r *Fixture, key kafka.APIKey, version int16, req codec.Message, reconnect bool, during func()) float64 {
 	var served atomic.Int64
 	var stopped atomic.Bool
 	var wg sync.WaitGroup
 	for range 20 {
 		wg.Go(func() {
-			for p := r.connectWithID("flood"); !stopped.Load(); time.Sleep(10 * time.Millisecond) {
+			for p := r.ConnectWithID("flood"); !stopped.Load(); time.Sleep(10 * time.Millisecond) {
 				if !reconnect {
-					sitOut(p.request(key, version, req))
+					SitOut(floodRequest(p, key, version, req))
 					served.Add(1)
 					continue
 				}
-				sitOut(p.request(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
-				if m := p.request(key, version, req); m != nil {
+				SitOut(floodRequest(p, kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
+				if m := floodRequest(p, key, version, req); m != nil {
 					m.Done()
 				}
 				served.Add(1)
-				p.session.End()
-				p = r.connectWithID("flood")
+				p.Session.End()
+				p = r.ConnectWithID("flood")
 			}
 		})
 	}
@@ -99,20 +72,20 @@ func TestConnectionsDoNotRaiseAPoolsRequestLimit(t *testing.T) {
 	for _, key := range []kafka.APIKey{kafka.KeyListOffsets, kafka.KeyDescribeGroups, kafka.KeyMetadata} {
 		for _, reconnect := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t)
-				r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
-				r.slowDown(key, cost)
+				r := NewFixture(t)
+				r.Quotas.SetPolicy(FloodPool(tenant.Limits{Request: 2}))
+				slowDown(r, key, cost)
 				api, _ := message.Lookup(key)
-				times := r.flood(key, 1, api.NewRequest(), reconnect, func() {
+				times := flood(r, key, 1, api.NewRequest(), reconnect, func() {
 					start := time.Now()
-					sitOut(r.connectWithID("other").request(key, 1, api.NewRequest()))
+					SitOut(floodRequest(r.ConnectWithID("other"), key, 1, api.NewRequest()))
 					if took := time.Since(start); took != cost {
 						t.Errorf("%s: another tenant's request took %v, want %v", key, took, cost)
 					}
 					start = time.Now()
-					member := r.connectWithID("flood")
-					sitOut(member.request(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
-					sitOut(member.request(kafka.KeyHeartbeat, 0, &message.HeartbeatRequest{}))
+					member := r.ConnectWithID("flood")
+					SitOut(floodRequest(member, kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
+					SitOut(floodRequest(member, kafka.KeyHeartbeat, 0, &message.HeartbeatRequest{}))
 					if took := time.Since(start); took > 3*time.Second {
 						t.Errorf("%s: a member of the pool took %v to reconnect and heartbeat, want 3 s at most", key, took)
 					}
@@ -133,11 +106,11 @@ func TestPoolCapsOnlyTheThrottleOfRequestsThatKeepAMemberAlive(t *testing.T) {
 		kafka.KeyStreamsGroupHeartbeat: time.Second, kafka.KeyListGroups: 49 * time.Second,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t)
-			r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
-			r.slowDown(key, time.Second)
+			r := NewFixture(t)
+			r.Quotas.SetPolicy(FloodPool(tenant.Limits{Request: 2}))
+			slowDown(r, key, time.Second)
 			api, _ := message.Lookup(key)
-			if got := r.connectWithID("flood").send(key, 1, api.NewRequest()).muted(); !about(got, want) {
+			if got := r.ConnectWithID("flood").Send(key, 1, api.NewRequest()).Muted(); !About(got, want) {
 				t.Errorf("%s: muted for %v, want %v", key, got, want)
 			}
 		})
@@ -148,14 +121,14 @@ func TestPoolCapsOnlyTheThrottleOfRequestsThatKeepAMemberAlive(t *testing.T) {
 func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
 	for first, want := range map[kafka.APIKey]time.Duration{kafka.KeyListGroups: 49 * time.Second, kafka.KeyHeartbeat: 11 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t)
-			r.Quotas.SetPolicy(floodPool(tenant.Limits{Request: 2}))
-			p := r.connectWithID("flood")
+			r := NewFixture(t)
+			r.Quotas.SetPolicy(FloodPool(tenant.Limits{Request: 2}))
+			p := r.ConnectWithID("flood")
 			api, _ := message.Lookup(first)
-			p.send(first, 1, api.NewRequest())
-			p.session.Sent(time.Second)
-			p.send(kafka.KeyHeartbeat, 1, &message.HeartbeatRequest{})
-			if got := p.send(kafka.KeyListGroups, 1, &message.ListGroupsRequest{}).muted(); !about(got, want) {
+			p.Send(first, 1, api.NewRequest())
+			p.Session.Sent(time.Second)
+			p.Send(kafka.KeyHeartbeat, 1, &message.HeartbeatRequest{})
+			if got := p.Send(kafka.KeyListGroups, 1, &message.ListGroupsRequest{}).Muted(); !About(got, want) {
 				t.Errorf("after %s: muted for %v, want %v", first, got, want)
 			}
 		})
@@ -170,25 +143,25 @@ func TestLookupsByTimeAreLimited(t *testing.T) {
 		partitions := []message.ListOffsetsPartition{{Timestamp: ts, CurrentLeaderEpoch: -1}}
 		return &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{{Name: topic, Partitions: partitions}}}
 	}
-	for name, limit := range map[string]func(*fixture){
-		"quota": func(r *fixture) { r.set(entry("client-id=flood", kafka.ConsumerByteRate, float64(size))) },
-		"pool":  func(r *fixture) { r.Quotas.SetPolicy(floodPool(tenant.Limits{Rates: budget})) },
-		"topic rule": func(r *fixture) {
+	for name, limit := range map[string]func(*Fixture){
+		"quota": func(r *Fixture) { r.Set(Entry("client-id=flood", kafka.ConsumerByteRate, float64(size))) },
+		"pool":  func(r *Fixture) { r.Quotas.SetPolicy(FloodPool(tenant.Limits{Rates: budget})) },
+		"topic rule": func(r *Fixture) {
 			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: budget}}})
 		},
 	} {
 		for ts, reconnect := range map[int64]bool{2: false, 3: true} {
 			t.Run(fmt.Sprint(name, " ", ts), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := newFixture(t, withKafkaModel)
+					r := NewFixture(t, WithKafkaModel)
 					for _, topic := range []string{"logs", "orders"} {
-						r.appendTo(progressLog{r.topic(topic, 1), 0, size}, 3)
+						r.AppendTo(ProgressLog{Topic: r.Topic(topic, 1), Index: 0, Batch: size}, 3)
 					}
 					limit(r)
-					times := r.flood(kafka.KeyListOffsets, 7, lookup("logs", ts), reconnect, func() {
+					times := flood(r, kafka.KeyListOffsets, 7, lookup("logs", ts), reconnect, func() {
 						start := time.Now()
-						sitOut(r.connectWithID("other").request(kafka.KeyListOffsets, 7, lookup("orders", ts)))
-						sitOut(r.connectWithID("flood").request(kafka.KeyListOffsets, 7, lookup("logs", -1)))
+						SitOut(floodRequest(r.ConnectWithID("other"), kafka.KeyListOffsets, 7, lookup("orders", ts)))
+						SitOut(floodRequest(r.ConnectWithID("flood"), kafka.KeyListOffsets, 7, lookup("logs", -1)))
 						if took := time.Since(start); took > 0 {
 							t.Errorf("another tenant's lookup and that of the end offset took %v, want no wait", took)
 						}

@@ -1,7 +1,6 @@
-package handlers
+package request_test
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,68 +8,55 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
-	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant"
 )
 
-// closedBacklog holds all requests until turn is closed.
-type closedBacklog struct {
-	turn chan struct{}
-	open atomic.Int64 // requests that are not done
-	last turns.Tenant
-}
-
-func (b *closedBacklog) AdmitProduce(writer turns.Tenant, _ *turns.Flow, _ int) (<-chan struct{}, func()) {
-	b.last = writer
-	b.open.Add(1)
-	return b.turn, func() { b.open.Add(-1) }
-}
-
 func TestFirstRequestOfAConnectionWaitsForItsTenant(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.tenants = tenant.New(zap.NewNop()) })
-	backlog := &closedBacklog{turn: make(chan struct{})}
+	r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
+	backlog := &ClosedBacklog{Turn: make(chan struct{})}
 	r.Backlog = backlog
-	p := r.connect(plainListener)
-	p.clientID = "loader"
-	request := produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a"))
-	frame := p.frame(kafka.KeyProduce, 13, request)
-	mute, _ := p.session.Admit(len(frame), head(frame))
-	first := backlog.last
-	close(backlog.turn)
+	p := r.Connect(PlainListener)
+	p.ClientID = "loader"
+	request := ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a"))
+	frame := p.Frame(kafka.KeyProduce, 13, request)
+	mute, _ := p.Session.Admit(len(frame), Head(frame))
+	first := backlog.Last
+	close(backlog.Turn)
 	mute.Done()
-	p.send(kafka.KeyProduce, 13, request)
-	if want := p.session.Tenant(); first != want || want.ClientID == "" {
+	p.Send(kafka.KeyProduce, 13, request)
+	if want := p.Session.Tenant(); first != want || want.ClientID == "" {
 		t.Errorf("the first request was admitted for %+v, want %+v with its client ID", first, want)
 	}
 }
 
 func TestHeldProducerKeepsItsGroupSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		defer r.runGroups()()
-		backlog := &closedBacklog{turn: make(chan struct{})}
+		r := NewFixture(t)
+		defer r.RunGroups()()
+		backlog := &ClosedBacklog{Turn: make(chan struct{})}
 		r.Backlog = backlog
-		p := r.connect(plainListener)
-		member := p.newMember(5, joinRequest("g", "")).MemberID
-		p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
-		frame := p.frame(kafka.KeyProduce, 13, produceTo("", r.topic("orders", 1).ID, 0, 1, batch("a")))
-		mute, _ := p.session.Admit(len(frame), head(frame))
+		p := r.Connect(PlainListener)
+		member := p.NewMember(5, JoinRequest("g", "")).MemberID
+		p.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
+		frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a")))
+		mute, _ := p.Session.Admit(len(frame), Head(frame))
 
 		time.Sleep(request.MaxHold - time.Second)
-		if left, groups := mute.Remaining(time.Now()), r.nonEmptyGroups(); left != time.Second || groups != "g" {
+		if left, groups := mute.Remaining(time.Now()), nonEmptyGroups(r); left != time.Second || groups != "g" {
 			t.Errorf("got %v of the wait left and groups %q, want 1s and g", left, groups)
 		}
-		close(backlog.turn)
+		close(backlog.Turn)
 		if left := mute.Remaining(time.Now()); left != 0 {
 			t.Errorf("got %v of the wait left at its turn, want 0", left)
 		}
 		mute.Done()
-		p.session.End()
+		p.Session.End()
 		time.Sleep(request.MaxHold)
-		if groups := r.nonEmptyGroups(); groups != "" || backlog.open.Load() != 0 {
-			t.Errorf("got groups %q and %d open requests after the disconnect, want none", groups, backlog.open.Load())
+		if groups := nonEmptyGroups(r); groups != "" || backlog.Open.Load() != 0 {
+			t.Errorf("got groups %q and %d open requests after the disconnect, want none", groups, backlog.Open.Load())
 		}
 	})
 }

@@ -36,10 +36,10 @@ func (b *Broker) backpressure() bool {
 
 // watchCapacity returns a channel that is closed when the buffers for uploads are no longer full.
 func (b *Broker) watchCapacity() (free <-chan struct{}, stop func()) {
-	ctx, cancel := context.WithTimeout(context.Background(), MaxHold)
+	ctx, cancel := context.WithTimeout(context.Background(), maxHold)
 	go func() {
 		defer cancel()
-		_ = b.RemoteStore.WaitForCapacity(ctx) // awaitCapacity checks again
+		_ = b.RemoteStore.WaitForCapacity(ctx) // AwaitCapacity checks again
 	}()
 	return ctx.Done(), cancel
 }

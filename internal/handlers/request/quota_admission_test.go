@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"strings"
@@ -8,36 +8,21 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
 
-// admit calls Admit for a request and returns the duration of the mute, which it then
-// ends.
-func (p *peer) admit(key kafka.APIKey, version int16, req codec.Message) (frame []byte, held time.Duration) {
-	p.t.Helper()
-	frame = p.frame(key, version, req)
-	mute, err := p.session.Admit(len(frame), head(frame))
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	if mute == nil {
-		return frame, 0
-	}
-	defer mute.Done()
-	return frame, mute.Remaining(time.Now())
-}
-
 // produceIfAdmitted sends req unless admission mutes the connection, and reports whether
 // it was muted.
-func (p *peer) produceIfAdmitted(req *message.ProduceRequest) (held bool) {
-	p.t.Helper()
-	frame, wait := p.admit(kafka.KeyProduce, 13, req)
+func produceIfAdmitted(p *Peer, req *message.ProduceRequest) (held bool) {
+	p.T.Helper()
+	frame, wait := p.Admit(kafka.KeyProduce, 13, req)
 	if wait > 0 {
 		return true
 	}
-	if _, err := p.session.Serve(p.ctx, &server.Request{Frame: frame, Received: time.Now()}); err != nil {
-		p.t.Fatal(err)
+	if _, err := p.Session.Serve(p.Ctx, &server.Request{Frame: frame, Received: time.Now()}); err != nil {
+		p.T.Fatal(err)
 	}
 	return false
 }
@@ -45,7 +30,7 @@ func (p *peer) produceIfAdmitted(req *message.ProduceRequest) (held bool) {
 // A quota in debt admits 16 new connections and mutes later ones, unless their request
 // would be rejected anyway.
 func TestQuotaAdmission(t *testing.T) {
-	topics := &message.CreateTopicsRequest{ValidateOnly: true, Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1)}}
+	topics := &message.CreateTopicsRequest{ValidateOnly: true, Topics: []message.CreateTopicsTopic{NewTopic("x", 1, 1)}}
 	for name, c := range map[string]struct {
 		limit   string
 		key     kafka.APIKey
@@ -62,24 +47,24 @@ func TestQuotaAdmission(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t, withKafkaModel)
-				r.set(entry("client-id=tester", c.limit, 1.0))
-				p := r.connect(plainListener)
-				p.readTime = time.Second
-				p.create(5, 89)
+				r := NewFixture(t, WithKafkaModel)
+				r.Set(Entry("client-id=tester", c.limit, 1.0))
+				p := r.Connect(PlainListener)
+				p.ReadTime = time.Second
+				p.Create(5, 89)
 				held, longest := 0, time.Duration(0)
 				for range 20 {
-					p := r.connect(plainListener)
-					_, wait := p.admit(c.key, c.version, c.req)
+					p := r.Connect(PlainListener)
+					_, wait := p.Admit(c.key, c.version, c.req)
 					if wait == 0 {
 						continue
 					}
 					held, longest = held+1, max(longest, wait)
-					if _, again := p.admit(c.key, c.version, c.req); again > 0 {
+					if _, again := p.Admit(c.key, c.version, c.req); again > 0 {
 						t.Errorf("held twice, for %v", again)
 					}
 				}
-				if held != c.held || !near(longest, c.longest) {
+				if held != c.held || !Near(longest, c.longest) {
 					t.Errorf("%d of 20 new connections are held, for up to %v, want %d for %v", held, longest, c.held, c.longest)
 				}
 			})
@@ -90,17 +75,17 @@ func TestQuotaAdmission(t *testing.T) {
 // Admission under one client ID does not carry over to another.
 func TestQuotaAdmissionAfterClientIDChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withKafkaModel)
-		r.set(entry("user=ANONYMOUS", kafka.ProducerByteRate, 100.0), entry("user=ANONYMOUS client-id=small", kafka.ProducerByteRate, 1e9))
-		id, held := r.topic("orders", 1).ID, 0
+		r := NewFixture(t, WithKafkaModel)
+		r.Set(Entry("user=ANONYMOUS", kafka.ProducerByteRate, 100.0), Entry("user=ANONYMOUS client-id=small", kafka.ProducerByteRate, 1e9))
+		id, held := r.Topic("orders", 1).ID, 0
 		for range 20 {
-			p := r.connect(plainListener)
-			p.clientID = "small"
-			if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100))); got.Mute != nil {
+			p := r.Connect(PlainListener)
+			p.ClientID = "small"
+			if got := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(100))); got.Mute != nil {
 				t.Fatal("the client ID with the high quota is throttled")
 			}
-			p.clientID = "large"
-			if p.produceIfAdmitted(produceTo("", id, 0, 1, sized(5000))) {
+			p.ClientID = "large"
+			if produceIfAdmitted(p, ProduceTo("", id, 0, 1, Sized(5000))) {
 				held++
 			}
 		}
@@ -114,19 +99,19 @@ func TestQuotaAdmissionAfterClientIDChange(t *testing.T) {
 // into the metrics.
 func TestQuotaAdmissionUsesLongerMute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withKafkaModel)
-		r.set(entry("client-id=tester", kafka.ProducerByteRate, 100.0, kafka.RequestPercentage, 1.0))
-		req := produceTo("", r.topic("orders", 1).ID, 0, 1, sized(5000))
-		p := r.connect(plainListener)
-		p.readTime = time.Second
-		p.send(kafka.KeyProduce, 13, req)
+		r := NewFixture(t, WithKafkaModel)
+		r.Set(Entry("client-id=tester", kafka.ProducerByteRate, 100.0, kafka.RequestPercentage, 1.0))
+		req := ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Sized(5000))
+		p := r.Connect(PlainListener)
+		p.ReadTime = time.Second
+		p.Send(kafka.KeyProduce, 13, req)
 		for i := range 17 {
-			_, wait := r.connect(plainListener).admit(kafka.KeyProduce, 13, req)
+			_, wait := r.Connect(PlainListener).Admit(kafka.KeyProduce, 13, req)
 			if joins := i < 16; joins && wait > 0 || !joins && wait < 30*time.Second {
 				t.Errorf("connection %d is muted for %v; want only the last one muted, by the produce quota", i, wait)
 			}
 		}
-		if n := r.metric("kaasd_quota_muted_connections", "quota=request"); n != 0 {
+		if n := r.Metric("kaasd_quota_muted_connections", "quota=request"); n != 0 {
 			t.Errorf("%g connections are left muted", n)
 		}
 	})
@@ -134,18 +119,18 @@ func TestQuotaAdmissionUsesLongerMute(t *testing.T) {
 
 func TestQuotaAdmissionIsPerClientID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withKafkaModel)
-		r.set(entry("client-id=tester", kafka.ProducerByteRate, 100.0))
-		req := produceTo("", r.topic("orders", 1).ID, 0, 1, sized(5000))
-		if got := r.connect(plainListener).send(kafka.KeyProduce, 13, req); got.Mute == nil {
+		r := NewFixture(t, WithKafkaModel)
+		r.Set(Entry("client-id=tester", kafka.ProducerByteRate, 100.0))
+		req := ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Sized(5000))
+		if got := r.Connect(PlainListener).Send(kafka.KeyProduce, 13, req); got.Mute == nil {
 			t.Fatal("not in debt")
 		}
 		for clientID, want := range map[string]int{"tester": 4, "other": 0} {
 			held := 0
 			for range 20 {
-				p := r.connect(plainListener)
-				p.clientID = clientID
-				if _, wait := p.admit(kafka.KeyProduce, 13, req); wait > 0 {
+				p := r.Connect(PlainListener)
+				p.ClientID = clientID
+				if _, wait := p.Admit(kafka.KeyProduce, 13, req); wait > 0 {
 					held++
 				}
 			}
@@ -159,13 +144,13 @@ func TestQuotaAdmissionIsPerClientID(t *testing.T) {
 // Admit sees only a prefix of a long client ID, which must select the same token bucket.
 func TestQuotaAdmissionWithLongClientID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withKafkaModel)
-		r.set(entry("client-id", kafka.ProducerByteRate, 100.0))
-		req, held := produceTo("", r.topic("orders", 1).ID, 0, 1, sized(5000)), 0
+		r := NewFixture(t, WithKafkaModel)
+		r.Set(Entry("client-id", kafka.ProducerByteRate, 100.0))
+		req, held := ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Sized(5000)), 0
 		for range 20 {
-			p := r.connect(plainListener)
-			p.clientID = strings.Repeat("x", 600)
-			if p.produceIfAdmitted(req) {
+			p := r.Connect(PlainListener)
+			p.ClientID = strings.Repeat("x", 600)
+			if produceIfAdmitted(p, req) {
 				held++
 			}
 		}

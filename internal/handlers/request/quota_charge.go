@@ -31,11 +31,11 @@ type accounts struct {
 }
 
 // Quotas returns the quota client that the request is charged to.
-func (c *Call) Quotas() *quota.Client { return c.QuotaClient(c.Header.ClientID) }
+func (c *Call) Quotas() *quota.Client { return c.quotaClient(c.Header.ClientID) }
 
-// QuotaClient returns the quota client for a client ID. It caches the last one, because
+// quotaClient returns the quota client for a client ID. It caches the last one, because
 // a connection rarely changes its ID.
-func (s *Session) QuotaClient(clientID string) *quota.Client {
+func (s *Session) quotaClient(clientID string) *quota.Client {
 	if s.client == nil || s.clientID != clientID {
 		s.closeQuotaClient()
 		s.clientID = clientID
@@ -68,14 +68,8 @@ func (c *Call) Unthrottled(f func()) {
 	c.throttle = before
 }
 
-// CommitWait returns how long the call has waited for commits.
-func (c *Call) CommitWait() time.Duration { return c.committing }
-
-// HasGrant reports whether the call holds fetch quota.
-func (c *Call) HasGrant() bool { return c.granted }
-
-// Throttled is a response with a throttle_time_ms field.
-type Throttled interface{ SetThrottle(ms int32) }
+// throttled is a response with a throttle_time_ms field.
+type throttled interface{ SetThrottle(ms int32) }
 
 // announcesThrottle reports whether the response carries c.throttle. rskafka drops a response with a
 // throttle time and repeats the request, which would store one batch without end. If its request has

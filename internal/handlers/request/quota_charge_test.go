@@ -1,44 +1,17 @@
-package handlers
+package request_test
 
 import (
+	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
+	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 )
-
-// metric returns the value of a series, the sample count of a histogram, or -1 if the
-// series does not exist.
-func (r *fixture) metric(name string, labels ...string) float64 {
-	r.t.Helper()
-	families, err := r.registry.Gather()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	for _, f := range families {
-		if f.GetName() != name {
-			continue
-		}
-		for _, m := range f.GetMetric() {
-			var have []string
-			for _, l := range m.GetLabel() {
-				have = append(have, l.GetName()+"="+l.GetValue())
-			}
-			if !slices.Equal(have, labels) {
-				continue
-			}
-			if h := m.GetHistogram(); h != nil {
-				return float64(h.GetSampleCount())
-			}
-			return m.GetGauge().GetValue() + m.GetCounter().GetValue()
-		}
-	}
-	return -1
-}
 
 // Only the longer throttle is reported, mutes the connection and is counted.
 func TestTwoQuotasOnOneRequest(t *testing.T) {
@@ -50,22 +23,22 @@ func TestTwoQuotasOnOneRequest(t *testing.T) {
 	}{{"request throttle is longer", 10_200, true}, {"byte throttle is longer", 12_000, false}} {
 		for _, kind := range []string{"produce", "fetch"} {
 			t.Run(kind+": "+c.name, func(t *testing.T) {
-				runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-					id := r.topic("orders", 1).ID
-					p := r.connect(plainListener)
-					p.produce(13, "", id, sized(c.bytes))
-					key, req := kafka.KeyFetch, codec.Message(fetchFrom("", id, 0, 0))
+				runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+					id := r.Topic("orders", 1).ID
+					p := r.Connect(PlainListener)
+					p.Produce(13, "", id, Sized(c.bytes))
+					key, req := kafka.KeyFetch, codec.Message(FetchFrom("", id, 0, 0))
 					if kind == "produce" {
-						key, req = kafka.KeyProduce, produceTo("", id, 0, 1, sized(c.bytes))
+						key, req = kafka.KeyProduce, ProduceTo("", id, 0, 1, Sized(c.bytes))
 					}
-					r.set(entry("user=ANONYMOUS", kafka.ProducerByteRate, float64(rate), kafka.ConsumerByteRate, float64(rate)))
-					p.readTime = overBurst // no time passes, so both throttles start together
-					got := p.send(key, 13, req)
-					charged := got.request
+					r.Set(Entry("user=ANONYMOUS", kafka.ProducerByteRate, float64(rate), kafka.ConsumerByteRate, float64(rate)))
+					p.ReadTime = overBurst // no time passes, so both throttles start together
+					got := p.Send(key, 13, req)
+					charged := got.Request
 					if kind == "fetch" {
-						charged = got.size
+						charged = got.Size
 					}
-					byBytes, _ := throttleFor(float64(charged-10*rate), rate)
+					byBytes, _ := ThrottleFor(float64(charged-10*rate), rate)
 					want, winner, loser := byBytes, kind, "request"
 					if overBurstThrottle > byBytes {
 						want, winner, loser = overBurstThrottle, "request", kind
@@ -73,24 +46,24 @@ func TestTwoQuotasOnOneRequest(t *testing.T) {
 					if (winner == "request") != c.byWork {
 						t.Fatalf("bad test case: the byte throttle is %v", byBytes)
 					}
-					if ms := throttleOf(got.message); !about(got.muted(), want) || !about(time.Duration(ms)*time.Millisecond, want) {
-						t.Errorf("%d ms, muted for %v, want %v", ms, got.muted(), want)
+					if ms := throttleOf(got.Message); !About(got.Muted(), want) || !About(time.Duration(ms)*time.Millisecond, want) {
+						t.Errorf("%d ms, muted for %v, want %v", ms, got.Muted(), want)
 					}
 					for quota, want := range map[string]float64{winner: 1, loser: 0} {
-						if n := r.metric("kaasd_quota_throttle_seconds", "quota="+quota); n != want {
+						if n := r.Metric("kaasd_quota_throttle_seconds", "quota="+quota); n != want {
 							t.Errorf("%v throttles of %s, want %v", n, quota, want)
 						}
-						if n := r.metric("kaasd_quota_muted_connections", "quota="+quota); n != want {
+						if n := r.Metric("kaasd_quota_muted_connections", "quota="+quota); n != want {
 							t.Errorf("%v connections muted by %s, want %v", n, quota, want)
 						}
 					}
 					got.Mute.Done()
-					if n := r.metric("kaasd_quota_muted_connections", "quota="+winner); n != 0 {
+					if n := r.Metric("kaasd_quota_muted_connections", "quota="+winner); n != 0 {
 						t.Errorf("%v connections stay muted", n)
 					}
 					// Both quotas are in debt, although only one throttle is reported.
 					for _, quota := range []string{winner, loser} {
-						if n := r.metric("kaasd_quota_checks_total", "level="+levelOf(quota), "outcome=throttled", "quota="+quota); n != 1 {
+						if n := r.Metric("kaasd_quota_checks_total", "level="+levelOf(quota), "outcome=throttled", "quota="+quota); n != 1 {
 							t.Errorf("%v requests found %s in debt", n, quota)
 						}
 					}
@@ -116,4 +89,35 @@ func throttleOf(m any) int32 {
 		return m.ThrottleTimeMs
 	}
 	panic(fmt.Sprintf("%T", m))
+}
+
+func TestFailedFetchRefundsQuota(t *testing.T) {
+	for name, end := range map[string]func() error{
+		"an error": func() error { return errors.New("injected failure") },
+		"a panic":  func() error { panic("injected failure") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			ForEachModel(t, func(t *testing.T, r *Fixture, id kafka.TopicID, window float64) {
+				Fill(t, r, id, 1, 4000)
+				r.Limit(0, 10_000/window)
+				route := r.Route(kafka.KeyFetch)
+				handle := route.Handler()
+				route.SetHandler(func(c *request.Call, body []byte) (codec.Message, error) {
+					if _, err := handle(c, body); err != nil || !c.HasGrant() {
+						t.Errorf("nothing is granted: %v", err)
+					}
+					return nil, end()
+				})
+				for range 100 { // each fetch reserves part of the bucket
+					if _, err := r.Connect(PlainListener).Try(kafka.KeyFetch, 13, FetchFrom("", id, 0, 0)); err == nil {
+						t.Error("fetch succeeded, want an error")
+					}
+				}
+				route.SetHandler(handle)
+				if got := r.Connect(PlainListener).Send(kafka.KeyFetch, 13, FetchFrom("", id, 0, 0)); got.Mute != nil {
+					t.Errorf("muted for %v", got.Muted())
+				}
+			})
+		})
+	}
 }

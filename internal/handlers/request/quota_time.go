@@ -95,7 +95,7 @@ func (c *Call) AddCommitWait(start time.Time) { c.committing += time.Since(start
 // request's handling time. Matching topics and computing assignments still count.
 func (c *Call) GroupContext() context.Context { return group.WithWaitTime(c.Ctx, &c.committing) }
 
-// AwaitGroup is awaitCommit for a call to a group that also computes. That part still counts as handling time.
+// AwaitGroup is AwaitCommit for a call to a group that also computes. That part still counts as handling time.
 func (c *Call) AwaitGroup(f func(context.Context)) {
 	var waited, took time.Duration
 	c.AwaitCommit(func() {

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"context"
@@ -15,28 +15,29 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
 
 // slowDown adds d to the handling time of an API.
-func (r *fixture) slowDown(key kafka.APIKey, d time.Duration) {
-	route := r.Routes.Find(key)
-	handle := route.Handle
-	route.Handle = func(c *request.Call, body []byte) (codec.Message, error) {
+func slowDown(r *Fixture, key kafka.APIKey, d time.Duration) {
+	route := r.Route(key)
+	handle := route.Handler()
+	route.SetHandler(func(c *request.Call, body []byte) (codec.Message, error) {
 		time.Sleep(d)
 		return handle(c, body)
-	}
+	})
 }
 
 // runWithRequestQuota runs f in virtual time with request_percentage=1: 10 ms per
 // second, with a burst of 100 ms.
-func runWithRequestQuota(t *testing.T, f func(t *testing.T, r *fixture), opts ...func(*setup)) {
+func runWithRequestQuota(t *testing.T, f func(t *testing.T, r *Fixture), opts ...func(*Setup)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, append(opts, withKafkaModel)...)
-		r.set(entry("user", kafka.RequestPercentage, 1.0))
+		r := NewFixture(t, append(opts, WithKafkaModel)...)
+		r.Set(Entry("user", kafka.RequestPercentage, 1.0))
 		f(t, r)
 	})
 }
@@ -48,21 +49,19 @@ const (
 	overBurstThrottle = 400 * time.Millisecond
 )
 
-func about(got, want time.Duration) bool { return (got - want).Abs() <= time.Millisecond }
-
 // Every API version is charged and muted, and reports the throttle if it has the field.
 func TestEveryRequestIsCharged(t *testing.T) {
-	for _, route := range newFixture(t).Routes.InOrder {
+	for _, route := range NewFixture(t).Routes() {
 		for v := route.Min; v <= route.Max; v++ {
 			t.Run(fmt.Sprintf("%s v%d", route.Name, v), func(t *testing.T) {
-				runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-					r.slowDown(route.Key, overBurst)
-					p := r.connect(plainListener)
-					response, err := p.exchange(p.frame(route.Key, v, minimalRequest(route.API)))
+				runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+					slowDown(r, route.Key, overBurst)
+					p := r.Connect(PlainListener)
+					response, err := p.Exchange(p.Frame(route.Key, v, minimalRequest(route.API)))
 					if err != nil {
 						t.Fatal(err)
 					}
-					if got := muteOf(p.last); !about(got, overBurstThrottle) {
+					if got := MuteOf(p.Last); !About(got, overBurstThrottle) {
 						t.Errorf("muted for %v, want %v", got, overBurstThrottle)
 					}
 					got, has := throttleIn(t, route.Key, v, response[4:])
@@ -109,7 +108,7 @@ func throttleIn(t *testing.T, key kafka.APIKey, version int16, rest []byte) (ms 
 }
 
 func TestEveryThrottleFieldHasSetter(t *testing.T) {
-	for _, route := range newFixture(t).Routes.InOrder {
+	for _, route := range NewFixture(t).Routes() {
 		resp := route.NewResponse()
 		field := reflect.ValueOf(resp).Elem().FieldByName("ThrottleTimeMs")
 		setter, known := resp.(request.Throttled)
@@ -126,13 +125,13 @@ func TestEveryThrottleFieldHasSetter(t *testing.T) {
 
 func TestDeniedRequestsAreCharged(t *testing.T) {
 	for _, key := range []kafka.APIKey{kafka.KeyDescribeClientQuotas, kafka.KeyAlterClientQuotas, kafka.KeyCreateAcls, kafka.KeyDescribeAcls} {
-		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-			r.Authorizer = allowList(nil)
-			r.slowDown(key, overBurst)
-			p := r.connect(plainListener)
+		runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+			r.Authorizer = AllowList(nil)
+			slowDown(r, key, overBurst)
+			p := r.Connect(PlainListener)
 			api, _ := message.Lookup(key)
-			if got := p.send(key, api.Max, api.NewRequest()); !about(got.muted(), overBurstThrottle) {
-				t.Errorf("%s: muted for %v", key, got.muted())
+			if got := p.Send(key, api.Max, api.NewRequest()); !About(got.Muted(), overBurstThrottle) {
+				t.Errorf("%s: muted for %v", key, got.Muted())
 			}
 		})
 	}
@@ -141,12 +140,12 @@ func TestDeniedRequestsAreCharged(t *testing.T) {
 // Each throttle is capped at one window. The remaining debt carries over and is shared
 // by the client's connections.
 func TestRequestThrottleIsCapped(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		r.slowDown(kafka.KeyDescribeCluster, 125*time.Millisecond) // 2.5 s to pay
-		r.connect(plainListener).send(kafka.KeyDescribeCluster, 0, &message.DescribeClusterRequest{})
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		slowDown(r, kafka.KeyDescribeCluster, 125*time.Millisecond) // 2.5 s to pay
+		r.Connect(PlainListener).Send(kafka.KeyDescribeCluster, 0, &message.DescribeClusterRequest{})
 		for _, want := range []time.Duration{time.Second, time.Second, 500 * time.Millisecond, 0} {
-			if got := r.connect(plainListener).send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); !about(got.muted(), want) {
-				t.Errorf("muted for %v, want %v", got.muted(), want)
+			if got := r.Connect(PlainListener).Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); !About(got.Muted(), want) {
+				t.Errorf("muted for %v, want %v", got.Muted(), want)
 			}
 			time.Sleep(time.Second)
 		}
@@ -155,15 +154,15 @@ func TestRequestThrottleIsCapped(t *testing.T) {
 
 func TestWaitingIsNotCharged(t *testing.T) {
 	t.Run("for records", func(t *testing.T) {
-		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-			id := r.topic("orders", 1).ID
-			if got := r.connect(plainListener).send(kafka.KeyFetch, 13, longPoll(id, 0, time.Hour, 1)); got.Mute != nil {
-				t.Errorf("muted for %v", got.muted())
+		runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+			id := r.Topic("orders", 1).ID
+			if got := r.Connect(PlainListener).Send(kafka.KeyFetch, 13, LongPoll(id, 0, time.Hour, 1)); got.Mute != nil {
+				t.Errorf("muted for %v", got.Muted())
 			}
 		})
 	})
 	t.Run("for the commit lock", func(t *testing.T) {
-		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
+		runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
 			held := make(chan struct{})
 			hold := sync.OnceFunc(func() {
 				close(held)
@@ -174,18 +173,18 @@ func TestWaitingIsNotCharged(t *testing.T) {
 				return nil
 			})
 			<-held
-			p := r.connect(plainListener)
-			if got := p.send(kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("a", 1, 1)}}); got.Mute != nil {
-				t.Errorf("muted for %v", got.muted())
+			p := r.Connect(PlainListener)
+			if got := p.Send(kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{NewTopic("a", 1, 1)}}); got.Mute != nil {
+				t.Errorf("muted for %v", got.Muted())
 			}
 		})
 	})
 	t.Run("for the quota store", func(t *testing.T) {
-		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-			r.journal.takes = time.Hour
-			p := r.connect(plainListener)
-			if alter(p, false, entry("client-id=x", kafka.RequestPercentage, 1.0)); p.last.Mute != nil {
-				t.Errorf("muted for %v", muteOf(p.last))
+		runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+			r.Journal.Takes = time.Hour
+			p := r.Connect(PlainListener)
+			if Alter(p, false, Entry("client-id=x", kafka.RequestPercentage, 1.0)); p.Last.Mute != nil {
+				t.Errorf("muted for %v", MuteOf(p.Last))
 			}
 		})
 	})
@@ -205,122 +204,122 @@ func (s *slow) Fields(c *codec.Cursor) {
 }
 
 func TestEncodingIsChargedToNextRequest(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		route := r.Routes.Find(kafka.KeyMetadata)
-		handle := route.Handle
-		route.Handle = func(c *request.Call, body []byte) (codec.Message, error) {
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		route := r.Route(kafka.KeyMetadata)
+		handle := route.Handler()
+		route.SetHandler(func(c *request.Call, body []byte) (codec.Message, error) {
 			m, err := handle(c, body)
 			return &slow{m, overBurst}, err
-		}
-		p := r.connect(plainListener)
-		first := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{})
-		route.Handle = handle
-		if second := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); first.Mute != nil || !about(second.muted(), overBurstThrottle) {
-			t.Errorf("muted for %v, then for %v", first.muted(), second.muted())
+		})
+		p := r.Connect(PlainListener)
+		first := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{})
+		route.SetHandler(handle)
+		if second := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); first.Mute != nil || !About(second.Muted(), overBurstThrottle) {
+			t.Errorf("muted for %v, then for %v", first.Muted(), second.Muted())
 		}
 	})
 }
 
 // Read time is charged immediately, and write time with the next request.
 func TestSocketTimeIsCharged(t *testing.T) {
-	request := func(p *peer) time.Duration {
-		return p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted()
+	request := func(p *Peer) time.Duration {
+		return p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).Muted()
 	}
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
-		p.readTime = overBurst
-		if got := request(p); !about(got, overBurstThrottle) {
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		p := r.Connect(PlainListener)
+		p.ReadTime = overBurst
+		if got := request(p); !About(got, overBurstThrottle) {
 			t.Errorf("reading: muted for %v", got)
 		}
 	})
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		p := r.Connect(PlainListener)
 		request(p)
-		p.session.Sent(overBurst)
-		if got := request(r.connect(plainListener)); got != 0 {
+		p.Session.Sent(overBurst)
+		if got := request(r.Connect(PlainListener)); got != 0 {
 			t.Errorf("writing: another connection is muted for %v", got)
 		}
-		if got := request(p); !about(got, overBurstThrottle) {
+		if got := request(p); !About(got, overBurstThrottle) {
 			t.Errorf("writing: muted for %v", got)
 		}
 	})
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		p := r.Connect(PlainListener)
 		request(p)
-		p.session.Sent(overBurst)
-		p.session.End()
-		if got := request(r.connect(plainListener)); !about(got, overBurstThrottle) {
+		p.Session.Sent(overBurst)
+		p.Session.End()
+		if got := request(r.Connect(PlainListener)); !About(got, overBurstThrottle) {
 			t.Errorf("write before a disconnect: the next connection is muted for %v", got)
 		}
 	})
 }
 
 func TestUnknownVersionIsCharged(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
-		p.readTime = overBurst
-		if _, err := p.exchange(versionsFrame(99, 1)); err != nil || !about(muteOf(p.last), overBurstThrottle) {
-			t.Errorf("muted for %v, %v", muteOf(p.last), err)
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		p := r.Connect(PlainListener)
+		p.ReadTime = overBurst
+		if _, err := p.Exchange(VersionsFrame(99, 1)); err != nil || !About(MuteOf(p.Last), overBurstThrottle) {
+			t.Errorf("muted for %v, %v", MuteOf(p.Last), err)
 		}
 	})
 }
 
 // Authentication requests are never throttled.
 func TestLoginIsChargedToTheFirstRequest(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		r.slowDown(kafka.KeyApiVersions, overBurst/4)
-		r.slowDown(kafka.KeySASLHandshake, overBurst/4)
-		r.slowDown(kafka.KeySASLAuthenticate, overBurst/4)
-		p := r.connect(saslListener)
-		p.get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
-		mutes := []any{p.last.Mute}
-		handshake(p, 1, auth.Plain)
-		mutes = append(mutes, p.last.Mute)
-		if resp := authenticate(p, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		slowDown(r, kafka.KeyApiVersions, overBurst/4)
+		slowDown(r, kafka.KeySASLHandshake, overBurst/4)
+		slowDown(r, kafka.KeySASLAuthenticate, overBurst/4)
+		p := r.Connect(SASLListener)
+		p.Get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
+		mutes := []any{p.Last.Mute}
+		Handshake(p, 1, auth.Plain)
+		mutes = append(mutes, p.Last.Mute)
+		if resp := Authenticate(p, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
 			t.Fatal(resp.ErrorCode)
 		}
-		for i, mute := range append(mutes, p.last.Mute) {
+		for i, mute := range append(mutes, p.Last.Mute) {
 			if mute != nil {
 				t.Errorf("request %d of the login is muted", i)
 			}
 		}
-		p.session.Sent(overBurst / 4)
-		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, overBurstThrottle) {
+		p.Session.Sent(overBurst / 4)
+		if got := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).Muted(); !About(got, overBurstThrottle) {
 			t.Errorf("the first request is muted for %v", got)
 		}
-	}, withUsers)
+	}, WithUsers)
 }
 
 // Tokens after a v0 handshake are also charged to the first request.
 func TestRawTokensAreCharged(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		p := r.connect(saslListener)
-		handshake(p, 0, auth.Plain)
-		p.readTime = overBurst
-		if _, err := p.exchange([]byte("\x00alice\x00alice-secret")); err != nil || p.last.Mute != nil {
-			t.Fatalf("%v, muted for %v", err, muteOf(p.last))
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		p := r.Connect(SASLListener)
+		Handshake(p, 0, auth.Plain)
+		p.ReadTime = overBurst
+		if _, err := p.Exchange([]byte("\x00alice\x00alice-secret")); err != nil || p.Last.Mute != nil {
+			t.Fatalf("%v, muted for %v", err, MuteOf(p.Last))
 		}
-		p.readTime = 0
-		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, overBurstThrottle) {
+		p.ReadTime = 0
+		if got := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).Muted(); !About(got, overBurstThrottle) {
 			t.Errorf("the first request is muted for %v", got)
 		}
-	}, withUsers)
+	}, WithUsers)
 }
 
 // Produce with acks=0 is exempt from the request quota.
 func TestAcksZeroIsExempt(t *testing.T) {
-	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-		id := r.topic("orders", 1).ID
-		r.slowDown(kafka.KeyProduce, overBurst)
-		p := r.connect(plainListener)
-		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 0, batch("a"))); got.Mute != nil || got.message != nil {
-			t.Errorf("muted for %v", got.muted())
+	runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+		id := r.Topic("orders", 1).ID
+		slowDown(r, kafka.KeyProduce, overBurst)
+		p := r.Connect(PlainListener)
+		if got := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 0, Batch("a"))); got.Mute != nil || got.Message != nil {
+			t.Errorf("muted for %v", got.Muted())
 		}
-		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
-			t.Errorf("the next request is muted for %v", got.muted())
+		if got := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
+			t.Errorf("the next request is muted for %v", got.Muted())
 		}
-		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, batch("a"))); !about(got.muted(), overBurstThrottle) {
-			t.Errorf("acks=1: muted for %v", got.muted())
+		if got := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Batch("a"))); !About(got.Muted(), overBurstThrottle) {
+			t.Errorf("acks=1: muted for %v", got.Muted())
 		}
 	})
 }
@@ -328,20 +327,20 @@ func TestAcksZeroIsExempt(t *testing.T) {
 // Only the fetch quota empties a response. A replica ID does not exempt a fetch.
 func TestRequestThrottleKeepsFetchedRecords(t *testing.T) {
 	for _, replica := range []int32{-1, 1} {
-		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
-			id := r.topic("orders", 1).ID
-			p := r.connect(plainListener)
-			p.produce(13, "", id, batch("a", "b"))
-			r.slowDown(kafka.KeyFetch, overBurst)
-			req := fetchFrom("orders", id, 0, 0)
+		runWithRequestQuota(t, func(t *testing.T, r *Fixture) {
+			id := r.Topic("orders", 1).ID
+			p := r.Connect(PlainListener)
+			p.Produce(13, "", id, Batch("a", "b"))
+			slowDown(r, kafka.KeyFetch, overBurst)
+			req := FetchFrom("orders", id, 0, 0)
 			req.ReplicaID = replica
-			got := p.send(kafka.KeyFetch, 11, req)
-			resp := got.message.(*message.FetchResponse)
-			if len(resp.Responses) != 1 || len(values(t, resp.Responses[0].Partitions[0].Records.Bytes)) != 2 {
+			got := p.Send(kafka.KeyFetch, 11, req)
+			resp := got.Message.(*message.FetchResponse)
+			if len(resp.Responses) != 1 || len(Values(t, resp.Responses[0].Partitions[0].Records.Bytes)) != 2 {
 				t.Errorf("replica %d: %+v", replica, resp)
 			}
-			if !about(got.muted(), overBurstThrottle) || resp.ThrottleTimeMs < 400 || resp.ThrottleTimeMs > 401 {
-				t.Errorf("replica %d: %d ms, muted for %v", replica, resp.ThrottleTimeMs, got.muted())
+			if !About(got.Muted(), overBurstThrottle) || resp.ThrottleTimeMs < 400 || resp.ThrottleTimeMs > 401 {
+				t.Errorf("replica %d: %d ms, muted for %v", replica, resp.ThrottleTimeMs, got.Muted())
 			}
 		})
 	}
@@ -350,11 +349,11 @@ func TestRequestThrottleKeepsFetchedRecords(t *testing.T) {
 // The user model stores request_percentage but does not enforce it.
 func TestUserModelIgnoresRequestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		r.set(entry("user=ANONYMOUS", kafka.RequestPercentage, 1.0))
-		r.slowDown(kafka.KeyMetadata, time.Hour)
-		if got := r.connect(plainListener).send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
-			t.Errorf("muted for %v", got.muted())
+		r := NewFixture(t)
+		r.Set(Entry("user=ANONYMOUS", kafka.RequestPercentage, 1.0))
+		slowDown(r, kafka.KeyMetadata, time.Hour)
+		if got := r.Connect(PlainListener).Send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
+			t.Errorf("muted for %v", got.Muted())
 		}
 	})
 }

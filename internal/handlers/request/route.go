@@ -12,9 +12,9 @@ import (
 // Route connects an API to its handler.
 type Route struct {
 	message.API
-	Advertised  int16 // lowest version that ApiVersions reports
-	InNamespace namespaceRule
-	Handle      func(c *Call, body []byte) (codec.Message, error)
+	advertised  int16 // lowest version that ApiVersions reports
+	inNamespace namespaceRule
+	handle      func(c *Call, body []byte) (codec.Message, error)
 
 	requests prometheus.Counter
 	duration prometheus.Observer
@@ -45,7 +45,7 @@ func On[Req, Resp any, P interface {
 				pool.Put(req)
 			}
 		}()
-		if err := codec.Decode(body, c.Header.Version, api.IsFlexible(c.Header.Version), c.translate(req), c.DecodeBudget()); err != nil {
+		if err := codec.Decode(body, c.Header.Version, api.IsFlexible(c.Header.Version), c.translate(req), c.decodeBudget()); err != nil {
 			return nil, err
 		}
 		resp, err := method(c, req)
@@ -54,12 +54,12 @@ func On[Req, Resp any, P interface {
 		}
 		return resp, nil
 	}
-	return Route{API: api, Advertised: api.Min, InNamespace: NamespaceRules[key], Handle: handle}
+	return Route{API: api, advertised: api.Min, inNamespace: namespaceRules[key], handle: handle}
 }
 
 // AdvertisedFrom makes ApiVersions report a lower minimum version than is supported.
 func (r Route) AdvertisedFrom(version int16) Route {
-	r.Advertised = version
+	r.advertised = version
 	return r
 }
 
@@ -67,20 +67,20 @@ func (r *Route) serves(version int16) bool { return r.Min <= version && version 
 
 // routes indexes the routing table.
 type routes struct {
-	InOrder []*Route
+	inOrder []*Route
 	byKey   [128]*Route
 }
 
 func indexRoutes(table []Route) routes {
 	var all routes
 	for i := range table {
-		all.InOrder = append(all.InOrder, &table[i])
+		all.inOrder = append(all.inOrder, &table[i])
 		all.byKey[table[i].Key] = &table[i]
 	}
 	return all
 }
 
-func (all *routes) Find(key kafka.APIKey) *Route {
+func (all *routes) find(key kafka.APIKey) *Route {
 	if key < 0 || int(key) >= len(all.byKey) {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 )
@@ -31,20 +32,20 @@ func (a *lookups) Plain(user string) (func(string) bool, bool) {
 	return a.Secrets.Plain(user)
 }
 
-func withPlainUsers(s *setup) {
-	s.credentials = `{"users":[
+func withPlainUsers(s *Setup) {
+	s.Credentials = `{"users":[
 		{"username":"alice","authType":"plain","plainPassword":"right"},
 		{"username":"bob","authType":"plain","plainPassword":"right"}]}`
 }
 
 // tryPlain attempts a PLAIN login on a new connection.
-func (r *fixture) tryPlain(user, password string) *message.SaslAuthenticateResponse {
-	r.t.Helper()
-	c := r.connect(saslListener)
-	handshake(c, 1, auth.Plain)
-	resp := authenticate(c, 2, "\x00"+user+"\x00"+password)
-	if (resp.ErrorCode != kafka.NoError) != c.last.Close {
-		r.t.Errorf("%s: code %s, closed %v", user, resp.ErrorCode, c.last.Close)
+func tryPlain(r *Fixture, user, password string) *message.SaslAuthenticateResponse {
+	r.T.Helper()
+	c := r.Connect(SASLListener)
+	Handshake(c, 1, auth.Plain)
+	resp := Authenticate(c, 2, "\x00"+user+"\x00"+password)
+	if (resp.ErrorCode != kafka.NoError) != c.Last.Close {
+		r.T.Errorf("%s: code %s, closed %v", user, resp.ErrorCode, c.Last.Close)
 	}
 	return resp
 }
@@ -53,28 +54,28 @@ func (r *fixture) tryPlain(user, password string) *message.SaslAuthenticateRespo
 // the limiter refills. Other users are not affected.
 func TestTooManyFailedLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withPlainUsers)
+		r := NewFixture(t, withPlainUsers)
 		count := &lookups{Secrets: r.Secrets}
 		r.Secrets = count
 		for range 20 {
-			if got := r.tryPlain("alice", "wrong"); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == request.ErrTooManyFailures.Message {
+			if got := tryPlain(r, "alice", "wrong"); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == request.ErrTooManyFailures.Message {
 				t.Fatalf("a failure: %s %s", got.ErrorCode, *got.ErrorMessage)
 			}
 		}
 		before := count.n
 		for _, password := range []string{"wrong", "right"} {
-			if got := r.tryPlain("alice", password); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage != request.ErrTooManyFailures.Message {
-				t.Errorf("%s after twenty failures: %s %s", password, got.ErrorCode, deref(got.ErrorMessage))
+			if got := tryPlain(r, "alice", password); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage != request.ErrTooManyFailures.Message {
+				t.Errorf("%s after twenty failures: %s %s", password, got.ErrorCode, Deref(got.ErrorMessage))
 			}
 		}
 		if count.n != before {
 			t.Errorf("got %d credential lookups for rate-limited logins, want 0", count.n-before)
 		}
-		if got := r.tryPlain("bob", "right"); got.ErrorCode != kafka.NoError {
+		if got := tryPlain(r, "bob", "right"); got.ErrorCode != kafka.NoError {
 			t.Errorf("bob: %s", got.ErrorCode)
 		}
 		time.Sleep(3 * time.Second)
-		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
+		if got := tryPlain(r, "alice", "right"); got.ErrorCode != kafka.NoError {
 			t.Errorf("three seconds later: %s", got.ErrorCode)
 		}
 	})
@@ -83,18 +84,18 @@ func TestTooManyFailedLogins(t *testing.T) {
 // The limit is checked before the SCRAM proof, so it also stops exchanges in progress.
 func TestTooManyFailuresDuringALogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withUsers)
-		c := r.connect(saslListener)
-		handshake(c, 1, auth.ScramSHA256)
-		first := authenticate(c, 2, "n,,n=alice,r=abc")
+		r := NewFixture(t, WithUsers)
+		c := r.Connect(SASLListener)
+		Handshake(c, 1, auth.ScramSHA256)
+		first := Authenticate(c, 2, "n,,n=alice,r=abc")
 		if first.ErrorCode != kafka.NoError {
 			t.Fatalf("the first step: %s", first.ErrorCode)
 		}
 		nonce, _, _ := strings.Cut(string(first.AuthBytes), ",")
 		for range 20 {
-			r.tryPlain("alice", "wrong")
+			tryPlain(r, "alice", "wrong")
 		}
-		resp := authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=")
+		resp := Authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=")
 		if *resp.ErrorMessage != request.ErrTooManyFailures.Message {
 			t.Errorf("got %s", *resp.ErrorMessage)
 		}
@@ -105,31 +106,31 @@ func TestTooManyFailuresDuringALogin(t *testing.T) {
 // it. The errors do not reveal who those users are.
 func TestAddressLimitExemptsKnownUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withPlainUsers)
-		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
+		r := NewFixture(t, withPlainUsers)
+		if got := tryPlain(r, "alice", "right"); got.ErrorCode != kafka.NoError {
 			t.Fatalf("alice: %s", got.ErrorCode)
 		}
 		time.Sleep(time.Hour)
 		for i := range auth.DefaultFailuresPerIP {
-			if got := r.tryPlain(fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == request.ErrTooManyFailures.Message {
+			if got := tryPlain(r, fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == request.ErrTooManyFailures.Message {
 				t.Fatalf("failure %d was rate-limited", i)
 			}
 		}
-		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
+		if got := tryPlain(r, "alice", "right"); got.ErrorCode != kafka.NoError {
 			t.Errorf("alice: %s", *got.ErrorMessage)
 		}
 		for _, name := range []string{"bob", "nobody", "alice"} {
-			if got := r.tryPlain(name, "wrong"); deref(got.ErrorMessage) != request.ErrTooManyFailures.Message {
-				t.Errorf("%s: %s", name, deref(got.ErrorMessage))
+			if got := tryPlain(r, name, "wrong"); Deref(got.ErrorMessage) != request.ErrTooManyFailures.Message {
+				t.Errorf("%s: %s", name, Deref(got.ErrorMessage))
 			}
-			c := r.connect(saslListener)
-			handshake(c, 1, auth.ScramSHA512)
-			if got := authenticate(c, 2, "n,,n="+name+",r=abc"); got.ErrorCode != kafka.NoError {
+			c := r.Connect(SASLListener)
+			Handshake(c, 1, auth.ScramSHA512)
+			if got := Authenticate(c, 2, "n,,n="+name+",r=abc"); got.ErrorCode != kafka.NoError {
 				t.Errorf("the first step of %s: %s", name, *got.ErrorMessage)
 			}
 		}
 		time.Sleep(time.Minute)
-		if got := r.tryPlain("bob", "right"); got.ErrorCode != kafka.NoError {
+		if got := tryPlain(r, "bob", "right"); got.ErrorCode != kafka.NoError {
 			t.Errorf("bob, a minute later: %s", *got.ErrorMessage)
 		}
 	})
@@ -149,20 +150,20 @@ func TestMalformedLoginsBlockNobody(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t, withPlainUsers)
+				r := NewFixture(t, withPlainUsers)
 				for range 2 * auth.DefaultFailuresPerIP {
-					c := r.connect(saslListener)
-					handshake(c, 1, tt.mechanism)
+					c := r.Connect(SASLListener)
+					Handshake(c, 1, tt.mechanism)
 					var got *message.SaslAuthenticateResponse
 					for _, token := range tt.tokens {
-						got = authenticate(c, 2, token)
+						got = Authenticate(c, 2, token)
 					}
 					if got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == request.ErrTooManyFailures.Message {
-						t.Fatalf("got %s %q, want a failure with its own cause", got.ErrorCode, deref(got.ErrorMessage))
+						t.Fatalf("got %s %q, want a failure with its own cause", got.ErrorCode, Deref(got.ErrorMessage))
 					}
 				}
 				for _, user := range []string{"alice", "bob"} {
-					if got := r.tryPlain(user, "right"); got.ErrorCode != kafka.NoError {
+					if got := tryPlain(r, user, "right"); got.ErrorCode != kafka.NoError {
 						t.Errorf("%s: %s", user, *got.ErrorMessage)
 					}
 				}
@@ -173,13 +174,13 @@ func TestMalformedLoginsBlockNobody(t *testing.T) {
 
 func TestWrongScramProofsCountAsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withUsers)
+		r := NewFixture(t, WithUsers)
 		for _, user := range []string{"alice", "nobody"} {
 			for failures := range 21 {
-				c := r.connect(saslListener)
-				handshake(c, 1, auth.ScramSHA256)
-				nonce, _, _ := strings.Cut(string(authenticate(c, 2, "n,,n="+user+",r=abc").AuthBytes), ",")
-				got := *authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=").ErrorMessage
+				c := r.Connect(SASLListener)
+				Handshake(c, 1, auth.ScramSHA256)
+				nonce, _, _ := strings.Cut(string(Authenticate(c, 2, "n,,n="+user+",r=abc").AuthBytes), ",")
+				got := *Authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=").ErrorMessage
 				if limited := got == request.ErrTooManyFailures.Message; limited != (failures == 20) {
 					t.Errorf("%s after %d failures: %s", user, failures, got)
 				}
@@ -191,29 +192,29 @@ func TestWrongScramProofsCountAsFailures(t *testing.T) {
 // In 10 s, an address gets one line for each existing user, and one for all unknown names.
 func TestFailedLoginsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withPlainUsers)
+		r := NewFixture(t, withPlainUsers)
 		warned := func() []map[string]any {
 			var all []map[string]any
-			for _, line := range r.lines.TakeAll() {
+			for _, line := range r.Lines.TakeAll() {
 				if line.Message == "authentication failed" && line.Level == zap.WarnLevel {
 					all = append(all, line.ContextMap())
 				}
 			}
 			return all
 		}
-		r.tryPlain("alice", "wrong")
-		r.tryPlain("alice", "wrong")
+		tryPlain(r, "alice", "wrong")
+		tryPlain(r, "alice", "wrong")
 		if got := warned(); len(got) != 1 || got[0]["user"] != "alice" || got[0]["mechanism"] != "PLAIN" || got[0]["peer"] != "10.0.0.7:4711" {
 			t.Errorf("got %v", got)
 		}
-		r.tryPlain("bob", "")
-		r.tryPlain("nobody", "wrong")
-		r.tryPlain("nobody-else", "wrong")
+		tryPlain(r, "bob", "")
+		tryPlain(r, "nobody", "wrong")
+		tryPlain(r, "nobody-else", "wrong")
 		if got := warned(); len(got) != 2 || got[0]["user"] != "bob" || got[1]["unknown_user"] != true {
 			t.Errorf("got %v, want a line for bob and one for the unknown names", got)
 		}
 		time.Sleep(10 * time.Second)
-		r.tryPlain("hunter2-typed-in-the-wrong-place", "alice")
+		tryPlain(r, "hunter2-typed-in-the-wrong-place", "alice")
 		if got := warned(); len(got) != 1 || got[0]["unknown_user"] != true || got[0]["suppressed"] != int64(1) || got[0]["user"] != nil {
 			t.Errorf("got %v", got)
 		}
@@ -222,20 +223,20 @@ func TestFailedLoginsAreLogged(t *testing.T) {
 
 // An unknown user name may be a password, so it is not logged at any level.
 func TestUnknownNamesAreNotLogged(t *testing.T) {
-	r := newFixture(t, withUsers)
-	r.tryPlain("hunter2", "")
+	r := NewFixture(t, WithUsers)
+	tryPlain(r, "hunter2", "")
 	for range 25 {
-		r.tryPlain("hunter2", "x")
+		tryPlain(r, "hunter2", "x")
 	}
-	c := r.connect(saslListener)
-	handshake(c, 1, auth.ScramSHA512)
-	authenticate(c, 2, "n,,n=hunter2,r=abc")
-	c = r.connect(saslListener)
-	handshake(c, 0, auth.Plain)
-	if _, err := c.exchange([]byte("\x00hunter2\x00x")); err != nil {
+	c := r.Connect(SASLListener)
+	Handshake(c, 1, auth.ScramSHA512)
+	Authenticate(c, 2, "n,,n=hunter2,r=abc")
+	c = r.Connect(SASLListener)
+	Handshake(c, 0, auth.Plain)
+	if _, err := c.Exchange([]byte("\x00hunter2\x00x")); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range r.lines.All() {
+	for _, line := range r.Lines.All() {
 		for k, v := range line.ContextMap() {
 			if text, ok := v.(string); ok && strings.Contains(text, "hunter2") {
 				t.Errorf("%s: %s = %s", line.Message, k, text)

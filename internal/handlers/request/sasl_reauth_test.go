@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"testing"
@@ -7,42 +7,43 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 )
 
 const lifetime = 3 * time.Second
 
-func withLifetime(s *setup) {
+func withLifetime(s *Setup) {
 	s.SessionLifetime = lifetime
-	s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"alice-secret"},{"username":"bob","authType":"plain","plainPassword":"bob-secret"}]}`
+	s.Credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"alice-secret"},{"username":"bob","authType":"plain","plainPassword":"bob-secret"}]}`
 }
 
 // startReauth returns a connection of alice after a re-authentication handshake.
-func startReauth(t *testing.T, r *fixture) *peer {
+func startReauth(t *testing.T, r *Fixture) *Peer {
 	t.Helper()
-	c := r.connectAs("alice")
+	c := r.ConnectAs("alice")
 	time.Sleep(2 * time.Second)
-	if resp := handshake(c, 1, auth.Plain); resp.ErrorCode != kafka.NoError || c.last.Close {
+	if resp := Handshake(c, 1, auth.Plain); resp.ErrorCode != kafka.NoError || c.Last.Close {
 		t.Fatalf("the new handshake: %s", resp.ErrorCode)
 	}
 	return c
 }
 
-func metadataOf(c *peer) error {
-	_, err := c.try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
+func metadataOf(c *Peer) error {
+	_, err := c.Try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
 	return err
 }
 
 func TestReauthenticationExtendsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFixture(t, withLifetime).connectAs("alice")
+		c := NewFixture(t, withLifetime).ConnectAs("alice")
 		for range 5 {
 			time.Sleep(lifetime - time.Second)
 			if err := metadataOf(c); err != nil {
 				t.Fatal(err)
 			}
-			handshake(c, 1, auth.Plain)
-			resp := authenticate(c, 2, "\x00alice\x00alice-secret")
+			Handshake(c, 1, auth.Plain)
+			resp := Authenticate(c, 2, "\x00alice\x00alice-secret")
 			if resp.ErrorCode != kafka.NoError || resp.SessionLifetimeMs != lifetime.Milliseconds() {
 				t.Fatalf("got %s, %d ms", resp.ErrorCode, resp.SessionLifetimeMs)
 			}
@@ -53,29 +54,29 @@ func TestReauthenticationExtendsSession(t *testing.T) {
 func TestExpiredSessionAllowsOnlyHandshake(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		request func(*peer) error
+		request func(*Peer) error
 	}{
 		{"metadata", metadataOf},
-		{"versions", func(p *peer) error {
-			_, err := p.try(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{})
+		{"versions", func(p *Peer) error {
+			_, err := p.Try(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{})
 			return err
 		}},
-		{"unknown ApiVersions version", func(p *peer) error { _, err := p.exchange(versionsFrame(7, 5)); return err }},
-		{"a token", func(p *peer) error {
-			_, err := p.try(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00alice\x00alice-secret")})
+		{"unknown ApiVersions version", func(p *Peer) error { _, err := p.Exchange(VersionsFrame(7, 5)); return err }},
+		{"a token", func(p *Peer) error {
+			_, err := p.Try(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00alice\x00alice-secret")})
 			return err
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newFixture(t, withLifetime)
-				over, late := r.connectAs("alice"), r.connectAs("alice")
+				r := NewFixture(t, withLifetime)
+				over, late := r.ConnectAs("alice"), r.ConnectAs("alice")
 				time.Sleep(lifetime)
 				if err := c.request(over); err == nil {
 					t.Error("request succeeded, want an error")
 				}
-				handshake(late, 1, auth.Plain)
-				if resp := authenticate(late, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
+				Handshake(late, 1, auth.Plain)
+				if resp := Authenticate(late, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
 					t.Errorf("re-authentication after expiry: got %s", resp.ErrorCode)
 				}
 				if err := metadataOf(late); err != nil {
@@ -90,9 +91,9 @@ func TestExpiredSessionAllowsOnlyHandshake(t *testing.T) {
 // lifetime.
 func TestRawLoginExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFixture(t, withLifetime).connect(saslListener)
-		handshake(c, 0, auth.Plain)
-		if _, err := c.exchange([]byte("\x00alice\x00alice-secret")); err != nil {
+		c := NewFixture(t, withLifetime).Connect(SASLListener)
+		Handshake(c, 0, auth.Plain)
+		if _, err := c.Exchange([]byte("\x00alice\x00alice-secret")); err != nil {
 			t.Fatal(err)
 		}
 		if err := metadataOf(c); err != nil {
@@ -108,35 +109,35 @@ func TestRawLoginExpires(t *testing.T) {
 func TestFailedReauthenticationClosesConnection(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		request func(*peer) kafka.Code
+		request func(*Peer) kafka.Code
 		want    kafka.Code
 	}{
-		{"another user", func(p *peer) kafka.Code { return authenticate(p, 2, "\x00bob\x00bob-secret").ErrorCode }, kafka.SASLAuthenticationFailed},
-		{"a wrong password", func(p *peer) kafka.Code { return authenticate(p, 2, "\x00alice\x00x").ErrorCode }, kafka.SASLAuthenticationFailed},
-		{"a second handshake", func(p *peer) kafka.Code { return handshake(p, 1, auth.Plain).ErrorCode }, kafka.IllegalSASLState},
+		{"another user", func(p *Peer) kafka.Code { return Authenticate(p, 2, "\x00bob\x00bob-secret").ErrorCode }, kafka.SASLAuthenticationFailed},
+		{"a wrong password", func(p *Peer) kafka.Code { return Authenticate(p, 2, "\x00alice\x00x").ErrorCode }, kafka.SASLAuthenticationFailed},
+		{"a second handshake", func(p *Peer) kafka.Code { return Handshake(p, 1, auth.Plain).ErrorCode }, kafka.IllegalSASLState},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := startReauth(t, newFixture(t, withLifetime))
-				if got := c.request(p); got != c.want || !p.last.Close {
-					t.Errorf("got %s, closed %v", got, p.last.Close)
+				p := startReauth(t, NewFixture(t, withLifetime))
+				if got := c.request(p); got != c.want || !p.Last.Close {
+					t.Errorf("got %s, closed %v", got, p.Last.Close)
 				}
 			})
 		})
 	}
 	t.Run("another request", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			if err := metadataOf(startReauth(t, newFixture(t, withLifetime))); err == nil {
+			if err := metadataOf(startReauth(t, NewFixture(t, withLifetime))); err == nil {
 				t.Error("request succeeded, want an error")
 			}
 		})
 	})
 	t.Run("another mechanism", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			p := newFixture(t, withLifetime).connectAs("alice")
+			p := NewFixture(t, withLifetime).ConnectAs("alice")
 			time.Sleep(time.Second)
-			if got := handshake(p, 1, auth.ScramSHA512).ErrorCode; got != kafka.IllegalSASLState || !p.last.Close {
-				t.Errorf("got %s, closed %v", got, p.last.Close)
+			if got := Handshake(p, 1, auth.ScramSHA512).ErrorCode; got != kafka.IllegalSASLState || !p.Last.Close {
+				t.Errorf("got %s, closed %v", got, p.Last.Close)
 			}
 		})
 	})
@@ -147,7 +148,7 @@ func TestFailedReauthenticationClosesConnection(t *testing.T) {
 func TestReauthenticationIsRateLimited(t *testing.T) {
 	const loggingIn = time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
-		c := newFixture(t, withLifetime).connectAs("alice")
+		c := NewFixture(t, withLifetime).ConnectAs("alice")
 		for i, step := range []struct {
 			after time.Duration
 			want  kafka.Code
@@ -158,8 +159,8 @@ func TestReauthenticationIsRateLimited(t *testing.T) {
 			{time.Second - loggingIn - 1, kafka.IllegalSASLState},
 		} {
 			time.Sleep(step.after)
-			if got := handshake(c, 1, auth.Plain).ErrorCode; got != step.want || c.last.Close {
-				t.Fatalf("handshake %d: %s, closed %v", i, got, c.last.Close)
+			if got := Handshake(c, 1, auth.Plain).ErrorCode; got != step.want || c.Last.Close {
+				t.Fatalf("handshake %d: %s, closed %v", i, got, c.Last.Close)
 			}
 			if step.want != kafka.NoError {
 				if err := metadataOf(c); err != nil {
@@ -168,7 +169,7 @@ func TestReauthenticationIsRateLimited(t *testing.T) {
 				continue
 			}
 			time.Sleep(loggingIn)
-			if resp := authenticate(c, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
+			if resp := Authenticate(c, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
 				t.Fatalf("login %d: %s", i, resp.ErrorCode)
 			}
 		}
@@ -189,10 +190,10 @@ func TestReauthenticationUnavailable(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newFixture(t, withLifetime, func(s *setup) { s.SessionLifetime = c.life }).connectAs("alice")
+				p := NewFixture(t, withLifetime, func(s *Setup) { s.SessionLifetime = c.life }).ConnectAs("alice")
 				time.Sleep(c.after)
-				if got := handshake(p, c.version, auth.Plain).ErrorCode; got != kafka.IllegalSASLState || p.last.Close {
-					t.Errorf("got %s, closed %v", got, p.last.Close)
+				if got := Handshake(p, c.version, auth.Plain).ErrorCode; got != kafka.IllegalSASLState || p.Last.Close {
+					t.Errorf("got %s, closed %v", got, p.Last.Close)
 				}
 				if err := metadataOf(p); err != nil {
 					t.Error(err)

@@ -1,7 +1,6 @@
-package handlers
+package request_test
 
 import (
-	"encoding/binary"
 	"strings"
 	"testing"
 	"time"
@@ -11,91 +10,58 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 )
 
-// twoUsers defines alice with a PLAIN password and carol with a certificate.
-const twoUsers = `{"users":[{"username":"alice","authType":"plain","plainPassword":"alice-secret"},{"username":"carol","authType":"tls","tlsCN":"carol"}]}`
-
-func withUsers(s *setup) { s.credentials = twoUsers }
-
-func handshake(c *peer, version int16, mechanism string) *message.SaslHandshakeResponse {
-	c.t.Helper()
-	var resp message.SaslHandshakeResponse
-	c.get(kafka.KeySASLHandshake, version, &message.SaslHandshakeRequest{Mechanism: mechanism}, &resp)
-	return &resp
-}
-
-func authenticate(c *peer, version int16, token string) *message.SaslAuthenticateResponse {
-	c.t.Helper()
-	var resp message.SaslAuthenticateResponse
-	c.get(kafka.KeySASLAuthenticate, version, &message.SaslAuthenticateRequest{AuthBytes: []byte(token)}, &resp)
-	return &resp
-}
-
-// loggedIn returns a connection that is authenticated as alice.
-func loggedIn(t *testing.T, r *fixture) *peer {
-	t.Helper()
-	if r.users.Users["alice"] == nil {
-		other := newFixture(t, withUsers)
-		r.users, r.Secrets = other.users, other.users
-	}
-	c := r.connect(saslListener)
-	handshake(c, 1, auth.Plain)
-	if resp := authenticate(c, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != 0 {
-		t.Fatalf("login failed with %d", resp.ErrorCode)
-	}
-	return c
-}
-
 func TestLogin(t *testing.T) {
-	r := newFixture(t, withUsers)
-	c := r.connect(saslListener)
-	if c.session.Established() {
+	r := NewFixture(t, WithUsers)
+	c := r.Connect(SASLListener)
+	if c.Session.Established() {
 		t.Error("established before the login")
 	}
 	var versions message.ApiVersionsResponse
-	c.get(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}, &versions)
-	if got, want := len(versions.ApiKeys), len(r.Routes.InOrder); got != want {
+	c.Get(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}, &versions)
+	if got, want := len(versions.ApiKeys), len(r.Routes()); got != want {
 		t.Errorf("got %d APIs before login, want %d", got, want)
 	}
-	if diff := cmp.Diff(&message.SaslHandshakeResponse{Mechanisms: []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}}, handshake(c, 1, auth.Plain)); diff != "" {
+	if diff := cmp.Diff(&message.SaslHandshakeResponse{Mechanisms: []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}}, Handshake(c, 1, auth.Plain)); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(&message.SaslAuthenticateResponse{ErrorMessage: new(""), AuthBytes: []byte{}}, authenticate(c, 2, "\x00alice\x00alice-secret")); diff != "" {
+	if diff := cmp.Diff(&message.SaslAuthenticateResponse{ErrorMessage: new(""), AuthBytes: []byte{}}, Authenticate(c, 2, "\x00alice\x00alice-secret")); diff != "" {
 		t.Error(diff)
 	}
-	if user, ok := request.LoggedIn(c.session); !ok || user != "alice" || !c.session.Established() || c.last.Delay != 0 || c.last.Close {
-		t.Errorf("logged in as %q, %v, response %+v", user, ok, c.last)
+	if user, ok := request.LoggedIn(c.Session); !ok || user != "alice" || !c.Session.Established() || c.Last.Delay != 0 || c.Last.Close {
+		t.Errorf("logged in as %q, %v, response %+v", user, ok, c.Last)
 	}
 	// After login, ApiVersions is allowed again. A second login is rejected without
 	// closing the connection.
-	c.get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &versions)
-	if got, want := len(versions.ApiKeys), len(r.Routes.InOrder); got != want || c.last.Close {
+	c.Get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &versions)
+	if got, want := len(versions.ApiKeys), len(r.Routes()); got != want || c.Last.Close {
 		t.Errorf("got %d APIs after login, want %d", got, want)
 	}
-	if resp := authenticate(c, 2, "x"); resp.ErrorCode != kafka.IllegalSASLState || c.last.Close {
-		t.Errorf("a second login: got %d, closed %v", resp.ErrorCode, c.last.Close)
+	if resp := Authenticate(c, 2, "x"); resp.ErrorCode != kafka.IllegalSASLState || c.Last.Close {
+		t.Errorf("a second login: got %d, closed %v", resp.ErrorCode, c.Last.Close)
 	}
-	if resp := handshake(c, 1, auth.Plain); resp.ErrorCode != kafka.IllegalSASLState || c.last.Close {
-		t.Errorf("a second handshake: got %d, closed %v", resp.ErrorCode, c.last.Close)
+	if resp := Handshake(c, 1, auth.Plain); resp.ErrorCode != kafka.IllegalSASLState || c.Last.Close {
+		t.Errorf("a second handshake: got %d, closed %v", resp.ErrorCode, c.Last.Close)
 	}
-	if got := testutil.ToFloat64(r.Metrics.Logins.WithLabelValues("OUTSIDE", "PLAIN", "success")); got != 1 {
+	if got := testutil.ToFloat64(r.LoginCounter().WithLabelValues("OUTSIDE", "PLAIN", "success")); got != 1 {
 		t.Errorf("%v logins were counted", got)
 	}
 }
 
 // A failed login does not reveal whether the user exists.
 func TestFailedLoginsLookAlike(t *testing.T) {
-	r := newFixture(t, withUsers)
+	r := NewFixture(t, WithUsers)
 	var responses []*message.SaslAuthenticateResponse
 	for _, token := range []string{"\x00alice\x00wrong", "\x00nobody\x00wrong", "\x00carol\x00wrong"} {
-		c := r.connect(saslListener)
-		handshake(c, 1, auth.Plain)
-		responses = append(responses, authenticate(c, 2, token))
-		if c.last.Delay != 100*time.Millisecond || !c.last.Close || c.session.Established() {
-			t.Errorf("%q: delay %v, closed %v, established %v", token, c.last.Delay, c.last.Close, c.session.Established())
+		c := r.Connect(SASLListener)
+		Handshake(c, 1, auth.Plain)
+		responses = append(responses, Authenticate(c, 2, token))
+		if c.Last.Delay != 100*time.Millisecond || !c.Last.Close || c.Session.Established() {
+			t.Errorf("%q: delay %v, closed %v, established %v", token, c.Last.Delay, c.Last.Close, c.Session.Established())
 		}
 	}
 	for _, a := range responses {
@@ -103,10 +69,10 @@ func TestFailedLoginsLookAlike(t *testing.T) {
 			t.Errorf("got %+v, differs: %s", a, diff)
 		}
 	}
-	if got := testutil.ToFloat64(r.Metrics.Logins.WithLabelValues("OUTSIDE", "PLAIN", "failure")); got != 3 {
+	if got := testutil.ToFloat64(r.LoginCounter().WithLabelValues("OUTSIDE", "PLAIN", "failure")); got != 3 {
 		t.Errorf("%v failures were counted", got)
 	}
-	for _, line := range r.lines.All() {
+	for _, line := range r.Lines.All() {
 		for _, f := range line.Context {
 			if strings.Contains(f.String, "wrong\x00") || strings.Contains(f.String, "secret") {
 				t.Errorf("a secret was logged: %v", line)
@@ -116,29 +82,29 @@ func TestFailedLoginsLookAlike(t *testing.T) {
 }
 
 func TestUnknownMechanism(t *testing.T) {
-	r := newFixture(t, withUsers)
-	c := r.connect(saslListener)
+	r := NewFixture(t, WithUsers)
+	c := r.Connect(SASLListener)
 	want := &message.SaslHandshakeResponse{ErrorCode: kafka.UnsupportedSASLMechanism, Mechanisms: r.Mechanisms}
-	if diff := cmp.Diff(want, handshake(c, 1, "OAUTHBEARER")); diff != "" || !c.last.Close {
-		t.Errorf("closed %v: %s", c.last.Close, diff)
+	if diff := cmp.Diff(want, Handshake(c, 1, "OAUTHBEARER")); diff != "" || !c.Last.Close {
+		t.Errorf("closed %v: %s", c.Last.Close, diff)
 	}
 }
 
 // Any out-of-order request closes the connection.
 func TestLoginOutOfOrder(t *testing.T) {
-	versions := func(c *peer) (reply, error) {
-		return c.try(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{})
+	versions := func(c *Peer) (Reply, error) {
+		return c.Try(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{})
 	}
-	shake := func(c *peer) (reply, error) {
-		return c.try(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: auth.Plain})
+	shake := func(c *Peer) (Reply, error) {
+		return c.Try(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: auth.Plain})
 	}
-	login := func(c *peer) (reply, error) {
-		return c.try(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00alice\x00alice-secret")})
+	login := func(c *Peer) (Reply, error) {
+		return c.Try(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00alice\x00alice-secret")})
 	}
-	topics := func(c *peer) (reply, error) {
-		return c.try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
+	topics := func(c *Peer) (Reply, error) {
+		return c.Try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
 	}
-	type step = func(*peer) (reply, error)
+	type step = func(*Peer) (Reply, error)
 	for _, c := range []struct {
 		name      string
 		first     []step
@@ -155,18 +121,18 @@ func TestLoginOutOfOrder(t *testing.T) {
 		{"versions after the handshake", []step{shake}, versions, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn := newFixture(t, withUsers).connect(saslListener)
+			conn := NewFixture(t, WithUsers).Connect(SASLListener)
 			for _, s := range c.first {
-				if got, err := s(conn); got.message == nil || err != nil || conn.last.Close {
-					t.Fatalf("valid step: got response %v, error %v", got.message, err)
+				if got, err := s(conn); got.Message == nil || err != nil || conn.Last.Close {
+					t.Fatalf("valid step: got response %v, error %v", got.Message, err)
 				}
 			}
 			got, err := c.last(conn)
-			responded := got.message != nil
-			if responded != c.responded || (err == nil) != c.responded || c.responded && !conn.last.Close {
-				t.Errorf("responded = %v, error %v, closed = %v", responded, err, conn.last.Close)
+			responded := got.Message != nil
+			if responded != c.responded || (err == nil) != c.responded || c.responded && !conn.Last.Close {
+				t.Errorf("responded = %v, error %v, closed = %v", responded, err, conn.Last.Close)
 			}
-			if _, ok := request.LoggedIn(conn.session); ok {
+			if _, ok := request.LoggedIn(conn.Session); ok {
 				t.Error("logged in")
 			}
 		})
@@ -176,55 +142,55 @@ func TestLoginOutOfOrder(t *testing.T) {
 // An unknown ApiVersions version does not use up the one ApiVersions request allowed
 // before login.
 func TestVersionsTooNewBeforeLogin(t *testing.T) {
-	c := newFixture(t, withUsers).connect(saslListener)
-	if _, err := c.exchange(versionsFrame(7, 5)); err != nil {
+	c := NewFixture(t, WithUsers).Connect(SASLListener)
+	if _, err := c.Exchange(VersionsFrame(7, 5)); err != nil {
 		t.Fatal(err)
 	}
-	c.get(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
-	handshake(c, 1, auth.Plain)
-	if resp := authenticate(c, 1, "\x00alice\x00alice-secret"); resp.ErrorCode != 0 {
+	c.Get(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
+	Handshake(c, 1, auth.Plain)
+	if resp := Authenticate(c, 1, "\x00alice\x00alice-secret"); resp.ErrorCode != 0 {
 		t.Errorf("got %d", resp.ErrorCode)
 	}
 }
 
 func TestRawTokens(t *testing.T) {
 	t.Run("success", func(t *testing.T) {
-		r := newFixture(t, withUsers)
-		c := r.connect(saslListener)
-		handshake(c, 0, auth.Plain)
-		reply, err := c.exchange([]byte("alice\x00alice\x00alice-secret"))
+		r := NewFixture(t, WithUsers)
+		c := r.Connect(SASLListener)
+		Handshake(c, 0, auth.Plain)
+		reply, err := c.Exchange([]byte("alice\x00alice\x00alice-secret"))
 		if err != nil || len(reply) != 0 || reply == nil {
 			t.Fatalf("got %q, %v", reply, err)
 		}
-		if user, _ := request.LoggedIn(c.session); user != "alice" {
+		if user, _ := request.LoggedIn(c.Session); user != "alice" {
 			t.Errorf("logged in as %q", user)
 		}
-		c.get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
+		c.Get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
 	})
 	t.Run("failure", func(t *testing.T) {
-		c := newFixture(t, withUsers).connect(saslListener)
-		handshake(c, 0, auth.Plain)
-		reply, err := c.exchange([]byte("\x00alice\x00wrong"))
-		if err != nil || reply != nil || !c.last.Close || c.last.Delay != 100*time.Millisecond {
-			t.Errorf("got %q, %v, closed %v after %v", reply, err, c.last.Close, c.last.Delay)
+		c := NewFixture(t, WithUsers).Connect(SASLListener)
+		Handshake(c, 0, auth.Plain)
+		reply, err := c.Exchange([]byte("\x00alice\x00wrong"))
+		if err != nil || reply != nil || !c.Last.Close || c.Last.Delay != 100*time.Millisecond {
+			t.Errorf("got %q, %v, closed %v after %v", reply, err, c.Last.Close, c.Last.Delay)
 		}
 	})
 	t.Run("an empty token", func(t *testing.T) {
-		c := newFixture(t, withUsers).connect(saslListener)
-		handshake(c, 0, auth.Plain)
-		if reply, err := c.exchange(nil); err != nil || reply != nil || !c.last.Close {
-			t.Errorf("got %q, %v, closed %v", reply, err, c.last.Close)
+		c := NewFixture(t, WithUsers).Connect(SASLListener)
+		Handshake(c, 0, auth.Plain)
+		if reply, err := c.Exchange(nil); err != nil || reply != nil || !c.Last.Close {
+			t.Errorf("got %q, %v, closed %v", reply, err, c.Last.Close)
 		}
 	})
 }
 
 func TestFrameLimits(t *testing.T) {
-	r := newFixture(t, withUsers)
-	open, closed, produce := r.connect(plainListener), r.connect(saslListener), []byte{0, 0, 0, 9}
+	r := NewFixture(t, WithUsers)
+	open, closed, produce := r.Connect(PlainListener), r.Connect(SASLListener), []byte{0, 0, 0, 9}
 	other := []byte{0, 3, 0, 9}
 	for _, c := range []struct {
 		name string
-		conn *peer
+		conn *Peer
 		size int
 		head []byte
 		ok   bool
@@ -241,18 +207,9 @@ func TestFrameLimits(t *testing.T) {
 		{"nothing", open, 0, nil, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if _, err := c.conn.session.Admit(c.size, c.head); (err == nil) != c.ok {
+			if _, err := c.conn.Session.Admit(c.size, c.head); (err == nil) != c.ok {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
-}
-
-// versionsFrame returns an ApiVersions request with an undecodable body.
-func versionsFrame(version int16, correlation int32) []byte {
-	frame := []byte{0, 18}
-	frame = binary.BigEndian.AppendUint16(frame, uint16(version))
-	frame = binary.BigEndian.AppendUint32(frame, uint32(correlation))
-	frame = append(frame, 0, 1, 'c', 0) // client id, no tags
-	return append(frame, "\xff\xfe\xfd unknown layout"...)
 }

@@ -1,4 +1,4 @@
-package handlers
+package request_test
 
 import (
 	"runtime"
@@ -6,17 +6,18 @@ import (
 	"time"
 	"weak"
 
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 )
 
 func TestIdleSessionRetainsNoRequestState(t *testing.T) {
-	r := newFixture(t, withKafkaModel)
-	r.set(entry("client-id=tester", kafka.ProducerByteRate, 1.0))
-	id := r.topic("orders", 1).ID
-	p := r.connect(plainListener)
+	r := NewFixture(t, WithKafkaModel)
+	r.Set(Entry("client-id=tester", kafka.ProducerByteRate, 1.0))
+	id := r.Topic("orders", 1).ID
+	p := r.Connect(PlainListener)
 	mute, image := throttledOnce(t, p, id), weak.Make(r.Metadata.Image())
-	r.topic("later", 1)
+	r.Topic("later", 1)
 	for range 3 { // objects with finalizers need extra cycles
 		runtime.GC()
 	}
@@ -30,15 +31,15 @@ func TestIdleSessionRetainsNoRequestState(t *testing.T) {
 }
 
 // throttledOnce triggers a mute, ends it, and returns a weak pointer to it.
-func throttledOnce(t *testing.T, p *peer, id kafka.TopicID) weak.Pointer[quota.Mute] {
-	got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(5000)))
+func throttledOnce(t *testing.T, p *Peer, id kafka.TopicID) weak.Pointer[quota.Mute] {
+	got := p.Send(kafka.KeyProduce, 13, ProduceTo("", id, 0, 1, Sized(5000)))
 	if got.Mute == nil {
 		t.Fatal("not throttled")
 	}
-	if p.last.Mute.Remaining(time.Now()) <= 0 {
+	if p.Last.Mute.Remaining(time.Now()) <= 0 {
 		t.Error("not muted")
 	}
-	p.last.Mute.Done()
-	defer func() { p.last.Mute = nil }()
-	return weak.Make(p.last.Mute.(*quota.Mute))
+	p.Last.Mute.Done()
+	defer func() { p.Last.Mute = nil }()
+	return weak.Make(p.Last.Mute.(*quota.Mute))
 }

@@ -6,12 +6,12 @@ import "kaasd/internal/handlers/request"
 type API struct {
 	broker    *request.Broker
 	deletions recentDeletions
-	Trims     trimLog
+	trims     trimLog
 }
 
 // New returns the handlers.
 func New(b *request.Broker) *API {
-	api := &API{broker: b, Trims: trimLog{log: b.Audit, Pending: map[TrimSubject]trimSum{}}}
+	api := &API{broker: b, trims: trimLog{log: b.Audit, pending: map[trimSubject]trimSum{}}}
 	b.Metadata.Subscribe(api.deletions.record)
 	return api
 }

@@ -6,8 +6,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// FirstOccurrences yields the index of the first occurrence of each name.
-func FirstOccurrences(names []string) iter.Seq[int] {
+// firstOccurrences yields the index of the first occurrence of each name.
+func firstOccurrences(names []string) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seen := make(map[string]bool, len(names))
 		for i, name := range names {
@@ -19,8 +19,8 @@ func FirstOccurrences(names []string) iter.Seq[int] {
 	}
 }
 
-// DuplicateNames returns the names that occur more than once.
-func DuplicateNames(names []string) map[string]bool {
+// duplicateNames returns the names that occur more than once.
+func duplicateNames(names []string) map[string]bool {
 	seen, duplicates := map[string]bool{}, map[string]bool{}
 	for _, name := range names {
 		if seen[name] {

@@ -1,8 +1,7 @@
-package handlers
+package topicapi_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,68 +10,22 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
 )
 
 // runWithMutationRate runs f in virtual time with a default controller_mutation_rate and
 // the given number of one-second windows.
-func runWithMutationRate(t *testing.T, rate float64, windows int, f func(t *testing.T, r *fixture), opts ...func(*setup)) {
+func runWithMutationRate(t *testing.T, rate float64, windows int, f func(t *testing.T, r *Fixture), opts ...func(*Setup)) {
 	t.Helper()
 	w := model.DefaultWindows()
 	w.MutationNum = windows
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, append(opts, func(s *setup) { s.windows = &w })...)
-		r.set(entry("user", kafka.ControllerMutationRate, rate))
+		r := NewFixture(t, append(opts, func(s *Setup) { s.Windows = &w })...)
+		r.Set(Entry("user", kafka.ControllerMutationRate, rate))
 		f(t, r)
 	})
-}
-
-// create creates one topic per partition count and returns the error codes and the
-// throttle, such as "0 89, 4000 ms".
-func (p *peer) create(version int16, partitions ...int32) string {
-	p.t.Helper()
-	req := &message.CreateTopicsRequest{}
-	for _, n := range partitions {
-		req.Topics = append(req.Topics, newTopic(fmt.Sprintf("t%d-%d", p.next, len(req.Topics)), n, 1))
-	}
-	return p.mutation(kafka.KeyCreateTopics, version, req)
-}
-
-// mutation sends a request that creates or deletes partitions, and formats the result
-// like create.
-func (p *peer) mutation(key kafka.APIKey, version int16, req codec.Message) string {
-	p.t.Helper()
-	r := p.send(key, version, req)
-	var codes []string
-	collect := func(code kafka.Code, text *string) {
-		codes = append(codes, fmt.Sprint(int16(code)))
-		if code == kafka.ThrottlingQuotaExceeded && text != nil {
-			p.t.Errorf("THROTTLING_QUOTA_EXCEEDED has the message %q, want none", *text)
-		}
-	}
-	var ms int32
-	switch resp := r.message.(type) {
-	case *message.CreateTopicsResponse:
-		ms = resp.ThrottleTimeMs
-		for _, t := range resp.Topics {
-			collect(t.ErrorCode, t.ErrorMessage)
-		}
-	case *message.DeleteTopicsResponse:
-		ms = resp.ThrottleTimeMs
-		for _, t := range resp.Responses {
-			collect(t.ErrorCode, t.ErrorMessage)
-		}
-	case *message.CreatePartitionsResponse:
-		ms = resp.ThrottleTimeMs
-		for _, t := range resp.Results {
-			collect(t.ErrorCode, t.ErrorMessage)
-		}
-	}
-	if muted := time.Duration(ms) * time.Millisecond; !about(r.muted(), muted) {
-		p.t.Errorf("throttle_time_ms is %d, but the mute lasts %v", ms, r.muted())
-	}
-	return fmt.Sprintf("%s, %d ms", strings.Join(codes, " "), ms)
 }
 
 // mutationStep is one CreateTopics request and its expected result.
@@ -108,11 +61,11 @@ func TestMutationVectors(t *testing.T) {
 		{"tokens are capped at the burst", 2, 11, []mutationStep{{time.Hour, strict, []int32{22, 1, 1}, "0 0 89, 500 ms"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			runWithMutationRate(t, c.rate, c.windows, func(t *testing.T, r *fixture) {
-				p := r.connect(plainListener)
+			runWithMutationRate(t, c.rate, c.windows, func(t *testing.T, r *Fixture) {
+				p := r.Connect(PlainListener)
 				for i, step := range c.steps {
 					time.Sleep(step.after)
-					if got := p.create(step.version, step.partitions...); got != step.want {
+					if got := p.Create(step.version, step.partitions...); got != step.want {
 						t.Errorf("step %d: %s, want %s", i, got, step.want)
 					}
 				}
@@ -129,27 +82,27 @@ func TestMutationByVersion(t *testing.T) {
 		request func(version int16) codec.Message
 	}{
 		{kafka.KeyCreateTopics, 6, func(int16) codec.Message {
-			return &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 4, 1)}}
+			return &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{NewTopic("x", 4, 1)}}
 		}},
 		{kafka.KeyDeleteTopics, 5, func(v int16) codec.Message {
 			if v < 6 {
 				return &message.DeleteTopicsRequest{TopicNames: []string{"a"}}
 			}
-			return &message.DeleteTopicsRequest{Topics: byName("a")}
+			return &message.DeleteTopicsRequest{Topics: ByName("a")}
 		}},
 		{kafka.KeyCreatePartitions, 3, func(int16) codec.Message {
 			return &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "a", Count: 8}}}
 		}},
 	} {
-		api := apiOf(c.key)
+		api := APIOf(c.key)
 		for v := api.Min; v <= api.Max; v++ {
 			t.Run(fmt.Sprintf("%s v%d", c.key, v), func(t *testing.T) {
-				runWithMutationRate(t, 2, 11, func(t *testing.T, r *fixture) {
-					r.topic("a", 4)
-					p := r.connect(plainListener)
-					p.create(7, 24) // 2 beyond the burst
+				runWithMutationRate(t, 2, 11, func(t *testing.T, r *Fixture) {
+					r.Topic("a", 4)
+					p := r.Connect(PlainListener)
+					p.Create(7, 24) // 2 beyond the burst
 					before := r.Metadata.Image()
-					got := p.mutation(c.key, v, c.request(v))
+					got := p.Mutation(c.key, v, c.request(v))
 					want := "0, 3000 ms" // 4 more
 					if v >= c.strict {
 						want = "89, 1000 ms"
@@ -168,11 +121,11 @@ func TestMutationByVersion(t *testing.T) {
 
 // Invalid and validate_only requests are not charged.
 func TestMutationsThatFailAreFree(t *testing.T) {
-	runWithMutationRate(t, 2, 11, func(t *testing.T, r *fixture) {
-		r.topic("there", 2)
-		r.topic("secret", 30)
-		r.Authorizer = allowList{"CREATE CLUSTER:kafka-cluster", "ALTER TOPIC:there", "DELETE TOPIC:there", "DELETE TOPIC:nowhere"}
-		p := r.connect(plainListener)
+	runWithMutationRate(t, 2, 11, func(t *testing.T, r *Fixture) {
+		r.Topic("there", 2)
+		r.Topic("secret", 30)
+		r.Authorizer = AllowList{"CREATE CLUSTER:kafka-cluster", "ALTER TOPIC:there", "DELETE TOPIC:there", "DELETE TOPIC:nowhere"}
+		p := r.Connect(PlainListener)
 		for _, c := range []struct {
 			name    string
 			key     kafka.APIKey
@@ -181,17 +134,17 @@ func TestMutationsThatFailAreFree(t *testing.T) {
 			want    string
 		}{
 			{"invalid topics", kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{
-				newTopic("there", 50, 1), newTopic("a b", 50, 1), newTopic("x", 50, 3), newTopic("y", 50, 1, "no.such=1"), newTopic("z", 0, 1)}}, "36 17 38 40 37, 0 ms"},
-			{"validate-only topics", kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{ValidateOnly: true, Topics: []message.CreateTopicsTopic{newTopic("x", 500, 1)}}, "0, 0 ms"},
+				NewTopic("there", 50, 1), NewTopic("a b", 50, 1), NewTopic("x", 50, 3), NewTopic("y", 50, 1, "no.such=1"), NewTopic("z", 0, 1)}}, "36 17 38 40 37, 0 ms"},
+			{"validate-only topics", kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{ValidateOnly: true, Topics: []message.CreateTopicsTopic{NewTopic("x", 500, 1)}}, "0, 0 ms"},
 			{"invalid partitions", kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{
 				{Name: "there", Count: 1}, {Name: "secret", Count: 500}, {Name: "nowhere", Count: 500}}}, "37 29 29, 0 ms"},
 			{"validate-only partitions", kafka.KeyCreatePartitions, 3, &message.CreatePartitionsRequest{ValidateOnly: true,
 				Topics: []message.CreatePartitionsTopic{{Name: "there", Count: 500}}}, "0, 0 ms"},
-			{"invalid deletions", kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: byName("secret", "nowhere")}, "29 3, 0 ms"},
+			{"invalid deletions", kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: ByName("secret", "nowhere")}, "29 3, 0 ms"},
 			{"the bucket is still full", kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{
-				newTopic("p", 21, 1), newTopic("q", 1, 1), newTopic("r", 1, 1), newTopic("s", 1, 1)}}, "0 0 0 89, 500 ms"},
+				NewTopic("p", 21, 1), NewTopic("q", 1, 1), NewTopic("r", 1, 1), NewTopic("s", 1, 1)}}, "0 0 0 89, 500 ms"},
 		} {
-			if got := p.mutation(c.key, c.version, c.req); got != c.want {
+			if got := p.Mutation(c.key, c.version, c.req); got != c.want {
 				t.Errorf("%s: %s, want %s", c.name, got, c.want)
 			}
 		}
@@ -200,14 +153,14 @@ func TestMutationsThatFailAreFree(t *testing.T) {
 
 // Both added and deleted partitions are charged.
 func TestMutationsAreCounted(t *testing.T) {
-	runWithMutationRate(t, 2, 11, func(t *testing.T, r *fixture) {
-		r.topic("a", 10)
-		p := r.connect(plainListener)
+	runWithMutationRate(t, 2, 11, func(t *testing.T, r *Fixture) {
+		r.Topic("a", 10)
+		p := r.Connect(PlainListener)
 		grow := &message.CreatePartitionsRequest{Topics: []message.CreatePartitionsTopic{{Name: "a", Count: 20}}}
-		if got := p.mutation(kafka.KeyCreatePartitions, 2, grow); got != "0, 0 ms" { // 12 are left
+		if got := p.Mutation(kafka.KeyCreatePartitions, 2, grow); got != "0, 0 ms" { // 12 are left
 			t.Error(got)
 		}
-		if got := p.mutation(kafka.KeyDeleteTopics, 4, &message.DeleteTopicsRequest{TopicNames: []string{"a"}}); got != "0, 4000 ms" {
+		if got := p.Mutation(kafka.KeyDeleteTopics, 4, &message.DeleteTopicsRequest{TopicNames: []string{"a"}}); got != "0, 4000 ms" {
 			t.Error(got)
 		}
 	})
@@ -215,13 +168,13 @@ func TestMutationsAreCounted(t *testing.T) {
 
 // Auto-creation is charged. A client in debt gets no topic and no throttle.
 func TestAutoCreationIsCharged(t *testing.T) {
-	runWithMutationRate(t, 2, 11, func(t *testing.T, r *fixture) {
-		p := r.connect(plainListener)
+	runWithMutationRate(t, 2, 11, func(t *testing.T, r *Fixture) {
+		p := r.Connect(PlainListener)
 		request := func(names ...string) (codes []kafka.Code) {
-			got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: named(names...), AllowAutoTopicCreation: true})
-			resp := got.message.(*message.MetadataResponse)
+			got := p.Send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: Named(names...), AllowAutoTopicCreation: true})
+			resp := got.Message.(*message.MetadataResponse)
 			if got.Mute != nil || resp.ThrottleTimeMs != 0 {
-				t.Errorf("muted for %v, %d ms", got.muted(), resp.ThrottleTimeMs)
+				t.Errorf("muted for %v, %d ms", got.Muted(), resp.ThrottleTimeMs)
 			}
 			for _, topic := range resp.Topics {
 				codes = append(codes, topic.ErrorCode)
@@ -239,17 +192,17 @@ func TestAutoCreationIsCharged(t *testing.T) {
 		if diff := cmp.Diff([]kafka.Code{0}, request("c")); diff != "" {
 			t.Error(diff)
 		}
-	}, func(s *setup) { s.properties = map[string]string{"num.partitions": "15"} })
+	}, func(s *Setup) { s.Properties = map[string]string{"num.partitions": "15"} })
 }
 
 func TestMutationIsPerUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, withKafkaModel, withUsers)
-		r.set(entry("user", kafka.ControllerMutationRate, 2.0))
-		if got := r.connectAs("alice").create(7, 30, 1); got != "0 89, 4000 ms" {
+		r := NewFixture(t, WithKafkaModel, WithUsers)
+		r.Set(Entry("user", kafka.ControllerMutationRate, 2.0))
+		if got := r.ConnectAs("alice").Create(7, 30, 1); got != "0 89, 4000 ms" {
 			t.Error(got)
 		}
-		if got := r.connect(plainListener).create(7, 22, 1); got != "0 0, 0 ms" {
+		if got := r.Connect(PlainListener).Create(7, 22, 1); got != "0 0, 0 ms" {
 			t.Errorf("another user: %s", got)
 		}
 	})

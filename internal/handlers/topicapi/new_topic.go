@@ -37,7 +37,7 @@ func checkNewTopic(image *metadata.Image, name string) error {
 	return image.CheckNewTopic(name)
 }
 
-func NewTopicID() kafka.TopicID { return kafka.TopicID(uuid.New()) }
+func newTopicID() kafka.TopicID { return kafka.TopicID(uuid.New()) }
 
 // authorizeCreate checks for the Create permission on the cluster or the topic.
 func authorizeCreate(c *request.Call, name string) error {

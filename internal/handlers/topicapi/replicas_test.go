@@ -1,16 +1,17 @@
-package handlers
+package topicapi_test
 
 import (
 	"slices"
 	"testing"
 
 	"kaasd/internal/cluster"
+	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/handlers/topicapi"
 	"kaasd/internal/kafka"
 )
 
 func TestPartitionWithoutALeaderKeepsItsReplicaCount(t *testing.T) {
-	lists := topicapi.NewReplicaLists(newFixture(t).Cluster, map[kafka.BrokerID]string{2: "", 3: ""}, 3, true)
+	lists := topicapi.NewReplicaLists(NewFixture(t).Cluster, map[kafka.BrokerID]string{2: "", 3: ""}, 3, true)
 	for name, tt := range map[string]struct{ owner, want []int32 }{
 		"a stopped owner":   {[]int32{2}, []int32{2, 1, 3}},
 		"a forgotten owner": {[]int32{9}, []int32{1, 2, 3}},

@@ -119,7 +119,7 @@ func (g group) checkDeliveries(t *testing.T, list []delivery) {
 	if slices.Min(counts) < g.rounds-2 || slices.Max(counts) > g.rounds+2 {
 		t.Errorf("got %v records per partition, want each within two of %d", counts, g.rounds)
 	}
-	// A busy machine delays either end. TestProgressUnderALimit in package handlers has the exact rate.
+	// A busy machine delays either end. TestProgressUnderALimit in handlers/fetch has the exact rate.
 	if took < earned-2 || took > 1.5*earned {
 		t.Errorf("the records took %.1f s, want about %.1f s", took, earned)
 	}

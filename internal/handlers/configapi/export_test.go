@@ -1,0 +1,3 @@
+package configapi
+
+var ConfigsBytes = configsBytes

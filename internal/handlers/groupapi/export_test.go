@@ -1,0 +1,3 @@
+package groupapi
+
+const MaxCommitWait = maxCommitWait

@@ -1,0 +1,3 @@
+package produce
+
+const MaxRejectedBatches = maxRejectedBatches
