@@ -26,7 +26,7 @@ func newEditor(c *request.Call, d *metadata.Draft, admin *stored.Tenant) (*edito
 	return &editor{Image: &d.Image, tenant: t, add: d.For(t).Add}, nil
 }
 
-// editEach is UpdateEach with an editor.
+// editEach is like Call.UpdateEach, but gives plan an editor instead of the draft.
 func editEach(c *request.Call, errs []error, admin *stored.Tenant, plan func(e *editor, i int) error) {
 	var (
 		draft  *metadata.Draft

@@ -13,8 +13,9 @@ import (
 
 var ownerProperty = metadata.Property{Type: metadata.String, Doc: "the tenant, pool or user whose limits the topic's records count against"}
 
-// ownerEntries returns the owner of a topic if keys name it. A topic can be shared with outsiders,
-// so only operators and the owner itself get it. A namespace has no use for it.
+// ownerEntries returns the config that shows a topic's owner, if keys name it. A topic can be
+// shared with outsiders, so only operators and the owner itself get it. Members of a namespace do
+// not need it.
 func ownerEntries(c *request.Call, t *metadata.Topic, keys []string) []metadata.Entry {
 	if c.Names != nil || !slices.Contains(keys, stored.OwnerConfig) {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/limit"
 )
 
-// API serves Fetch and ShareFetch.
+// API serves Fetch and ShareFetch. It is safe for concurrent use.
 type API struct {
 	broker    *request.Broker
 	sessions  *fetchsession.Cache
@@ -17,11 +17,12 @@ type API struct {
 	turnCount atomic.Int64    // see maxBrokerTurns
 }
 
-// New returns the handlers.
+// New returns the API, with an empty cache of fetch sessions.
 func New(b *request.Broker) *API {
 	return &API{broker: b, sessions: fetchsession.NewCache(b.Tenants, b.FetchSessionMemory), slots: limit.NewCPUSemaphore()}
 }
 
+// turnsOf returns the turns of the call's connection.
 func (api *API) turnsOf(c *request.Call) *fetchTurns {
 	t := c.State[fetchTurns]()
 	t.inBroker = &api.turnCount

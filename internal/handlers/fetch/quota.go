@@ -1,6 +1,7 @@
 package fetch
 
-// Estimated bytes of a response without its records. settleGrant corrects the estimate.
+// Estimated bytes of a response without its records. Package request corrects the
+// estimate when the response is encoded.
 const (
 	responseOverhead  = 32
 	partitionOverhead = 40
@@ -16,7 +17,8 @@ func (f *fetchCall) reserveQuota() bool {
 	}
 	limit := max(0, f.c.GrantedBytes()-overhead)
 	f.cut = limit < f.found || f.capped && f.anyShort()
-	// Topic rules cut later, and can only choose among the partitions that were read.
+	// Topic rules are applied later, and only to the partitions that were read. If they may cut the
+	// response, the partitions whose turn it is must be among those.
 	ruleMayCut := f.turns.wasCut && f.c.Quotas().HasFetchTopicLimits() && f.anyShort()
 	if f.cut || ruleMayCut {
 		f.readByTurn(min(limit, f.maxBytes))

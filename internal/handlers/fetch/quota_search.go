@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/partition"
 )
 
-// admitToSearch waits until the client has paid for its earlier lookups by time. Other lookups
-// read no records, and never wait.
+// admitToSearch waits until the client's earlier lookups by time are no longer in debt. Other
+// lookups read no records, and never wait.
 func admitToSearch(c *request.Call, topics []message.ListOffsetsTopic) error {
 	var names []string
 	for _, t := range topics {

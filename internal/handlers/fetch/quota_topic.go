@@ -85,7 +85,8 @@ func (f *fetchCall) chargeTopics() {
 		f.chargeTopic(fp)
 	}
 	if n := len(f.partitions); f.order == nil && n > 0 {
-		// No turns are known. Unlike a shuffle, this costs nothing if no rule cuts.
+		// No turns are known yet, so start at a random partition. Unlike a shuffle, that costs
+		// nothing when no rule cuts the response.
 		first := rand.IntN(n)
 		for i := range n {
 			f.chargeTopic(&f.partitions[(first+i)%n])

@@ -24,7 +24,8 @@ type readable interface {
 // offsetsPartitionTimeout bounds the wait for a group log that cannot commit.
 const offsetsPartitionTimeout = 5 * time.Second
 
-// readableLog is partition for requests that only read. The result is nil after an error.
+// readableLog is like Call.Partition, but also finds the partitions of __consumer_offsets, which
+// can only be read. The result is nil after an error.
 func readableLog(c *request.Call, t *metadata.Topic, index int32) (readable, error) {
 	if !request.IsDerived(t) {
 		p, err := c.Partition(t, index)

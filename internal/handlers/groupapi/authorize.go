@@ -26,8 +26,9 @@ func authorizeDescribeAll(c *request.Call, topics []string) error {
 	return nil
 }
 
-// reauthorizeSubscription checks the imports that a member has named earlier, unless its heartbeat
-// replaces them or leaves. Its assignments would show what becomes of a topic after a revocation.
+// reauthorizeSubscription checks that a member may still describe the imports that it subscribed to
+// earlier. Its assignments would otherwise reveal changes of a topic after the owner has revoked
+// the grant. A heartbeat that replaces the subscription, joins or leaves needs no check.
 func reauthorizeSubscription(c *request.Call, groupID, memberID string, memberEpoch int32, isReplaced bool) error {
 	if !c.Names.HasImports() || isReplaced || memberEpoch <= epoch.JoinEpoch {
 		return nil

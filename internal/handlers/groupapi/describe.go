@@ -6,8 +6,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// reserveForGroups reserves memory for a copy of the state that size measures, of those groups that
-// the client may describe. It takes no CPU slot, because describing a group can wait for a commit.
+// reserveForGroups reserves memory for describing those of the groups that the client may describe.
+// size returns the bytes of one group. It takes no CPU slot, because describing a group can wait
+// for a commit.
 func reserveForGroups(c *request.Call, names []string, size func(*group.Coordinator, string) int64) error {
 	var bytes int64
 	for _, name := range names {

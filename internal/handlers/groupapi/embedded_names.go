@@ -5,8 +5,9 @@ import (
 	"kaasd/internal/tenant/namespace"
 )
 
-// embeddedNames returns the namespace that applies to the metadata of a classic group. That of
-// other protocols, such as Connect's, is opaque.
+// embeddedNames returns the namespace that translates the topic names in the subscriptions and
+// assignments of a classic group. It is nil for protocols other than the consumer's, such as
+// Connect's, whose metadata the broker does not parse.
 func embeddedNames(c *request.Call, protocolType string) *namespace.Namespace {
 	if protocolType != namespace.ConsumerProtocol {
 		return nil

@@ -26,8 +26,8 @@ func (w *decoderWaiter) BeginWait(cause turns.Cause) func() {
 	}
 }
 
-// admitGrowth is AwaitCapacity for each batch that recompression has multiplied. One small
-// request could otherwise add gigabytes to the upload buffers.
+// admitGrowth waits for upload capacity again, for each batch that recompression has made several
+// times larger. One small request could otherwise add gigabytes to the upload buffers.
 func admitGrowth(c *request.Call, req *message.ProduceRequest) error {
 	if err := c.AwaitCapacity(req); err != nil {
 		return kafka.Errorf(kafka.NotEnoughReplicas, "this broker's upload buffers stayed full until the request timed out")

@@ -15,6 +15,8 @@ func (c *Call) AdmitShareGroup(op kafka.Operation, name string) error {
 	return c.AdmitGroupProtocol(metadata.ShareVersion, true, op, name)
 }
 
+// AdmitGroupProtocol returns an error unless a group protocol is enabled, both in the configuration
+// and as feature f, and the client may perform op on the group.
 func (c *Call) AdmitGroupProtocol(f metadata.Feature, enabled bool, op kafka.Operation, name string) error {
 	switch {
 	case !enabled:

@@ -11,9 +11,10 @@ func OwnerResource(owner metadata.Name) kafka.Resource {
 	return kafka.Resource{Type: kafka.ResourceUser, Name: kafka.User(string(owner)).String()}
 }
 
-// MayDescribeToken needs an ACL to show a token across the border of a stored tenant, even to its
-// requester or a renewer. The token carries its owner's rights, and a tenant's admin can
-// authenticate as a member.
+// MayDescribeToken reports whether the client may see a delegation token, including its secret. A
+// requester or renewer in another stored tenant than the owner's also needs an ACL. That is because
+// the token carries its owner's rights, and a tenant's admin can authenticate as any of its
+// members.
 func (c *Call) MayDescribeToken(t metadata.DelegationToken) bool {
 	isForeign := auth.TenantOf(c.Image, c.Principal()) != c.Image.Tenants().OfUser(string(t.Owner))
 	return t.IsManagedBy(c.Principal()) && !isForeign ||

@@ -11,13 +11,18 @@ import (
 	"kaasd/internal/server"
 )
 
-// Broker is what every request can reach.
+// Broker holds the options and components that every request can reach. It is safe for concurrent
+// use.
 type Broker struct {
 	Options
 	Dependencies
 
+	// Log is the log of the handlers, and Audit that of administrative changes.
+	Log, Audit *zap.Logger
+	// FailureLog limits the lines about failures that clients can trigger; see Call.AllowLog.
+	FailureLog limit.LogLimiter
+
 	loginLimiter   *auth.LoginLimiter
-	FailureLog     limit.LogLimiter
 	denialLog      limit.LogLimiter
 	unsupportedLog limit.LogLimiter
 	beforeLoginLog limit.LogLimiter
@@ -25,15 +30,13 @@ type Broker struct {
 	rejectionLog   limit.LogLimiter
 	responseSlots  limit.Semaphore // limits concurrent work on large responses
 	spareHolds     sync.Pool       // of *SessionHold
-	Log            *zap.Logger
-	Audit          *zap.Logger
 	metrics        *metrics
 	routes         routes
 	// crash exits the process after a fatal panic. Tests replace it.
 	crash func(cause any)
 }
 
-// NewBroker returns a broker without routes.
+// NewBroker returns a broker that has no routes yet; see SetRoutes.
 func NewBroker(o Options, deps Dependencies, log *zap.Logger) *Broker {
 	b := &Broker{Options: o, Dependencies: deps, Log: log.Named("handlers"), Audit: log.Named("audit"), crash: crash}
 	b.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
@@ -44,7 +47,8 @@ func NewBroker(o Options, deps Dependencies, log *zap.Logger) *Broker {
 	return b
 }
 
-// SetRoutes must be called once, before the first connection.
+// SetRoutes sets the APIs to serve, and registers their metrics. Call it once, before the first
+// connection.
 func (b *Broker) SetRoutes(table []Route, reg prometheus.Registerer) {
 	b.routes = indexRoutes(table)
 	b.metrics = newMetrics(reg, b.routes, b.Options)

@@ -30,6 +30,8 @@ func (c *Call) Code(err error) kafka.Code {
 	return code
 }
 
+// CountError counts an error code in the metrics of a route. It is for code that runs after its
+// call has ended; a handler uses Call.Code.
 func (b *Broker) CountError(r *Route, code kafka.Code) {
 	b.metrics.errors.WithLabelValues(r.Name, code.String()).Inc()
 }
@@ -43,8 +45,8 @@ func ErrorMessage(err error) *string {
 	return &msg
 }
 
-// LimitMessage is ErrorMessage for an error that a tenant's limit may have caused. A client that
-// uses a shared topic or group does not learn its owner's name, limits or usage.
+// LimitMessage is like ErrorMessage, for an error that a tenant's limit may have caused. A client
+// that uses a shared topic or group does not learn its owner's name, limits or usage.
 func (c *Call) LimitMessage(err error) *string {
 	if err == nil {
 		return nil
@@ -56,7 +58,8 @@ func (c *Call) LimitMessage(err error) *string {
 	return new("another tenant owns this resource, and has reached its limit on " + rejection.Resource.String())
 }
 
-// SuccessMessage is the message that Kafka sends on success up to v3.
+// SuccessMessage is the error message that Kafka sends on success in some responses, such as those
+// of FindCoordinator up to v3. It must not be modified.
 var SuccessMessage = "NONE"
 
 // Recode replaces the code of err if it is from.

@@ -41,6 +41,7 @@ func (s *Session) Name() string {
 	return ""
 }
 
+// Principal returns the authenticated user, or kafka.Anonymous.
 func (s *Session) Principal() kafka.Principal {
 	if l := s.login.Load(); l != nil {
 		return l.Principal

@@ -49,7 +49,8 @@ func UploadTimeout(ms int32) time.Duration {
 	return cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultUploadTimeout)
 }
 
-// AwaitCapacity waits if the store has filled up since the request was admitted.
+// AwaitCapacity waits if a cluster's upload buffers have filled up since the request was admitted.
+// It fails if the request times out or its client disconnects.
 func (c *Call) AwaitCapacity(req *message.ProduceRequest) error {
 	start := cmp.Or(c.heldSince, c.Now)
 	c.heldSince = time.Time{}

@@ -55,13 +55,15 @@ func (s *Session) closeQuotaClient() {
 	}
 }
 
-// AddThrottle throttles the call, unless it already has a longer throttle.
+// AddThrottle makes t the throttle of the call, unless the call already has a longer one. The
+// response reports that throttle, and the connection is muted for it.
 func (c *Call) AddThrottle(t bucket.Throttle) { c.throttle = bucket.Larger(c.throttle, t) }
 
-// AddTopicThrottle is AddThrottle for a topic rule, which loses a tie.
+// AddTopicThrottle is like AddThrottle, but if both throttles are equally long, the earlier one
+// stays. That decides which limit the client's reports name as the cause.
 func (c *Call) AddTopicThrottle(t bucket.Throttle) { c.throttle = bucket.Larger(t, c.throttle) }
 
-// Unthrottled runs f, whose charges do not throttle the call.
+// Unthrottled runs f. What f charges stays charged, but does not throttle this call.
 func (c *Call) Unthrottled(f func()) {
 	before := c.throttle
 	f()

@@ -24,7 +24,8 @@ func (c *Call) TakeGrant(size int, atEnd bool) bool {
 	return c.granted
 }
 
-// GrantedBytes returns the size that TakeGrant has reserved.
+// GrantedBytes returns how many bytes the last successful TakeGrant has reserved. That can be fewer
+// than it asked for.
 func (c *Call) GrantedBytes() int { return c.grant.Bytes }
 
 // settleGrant charges the actual size of a Fetch response. The throttle depends on that
@@ -50,7 +51,8 @@ func (c *Call) RefundGrant() {
 	}
 }
 
-// Withhold refunds a fetch that its client must repeat.
+// Withhold marks a fetch whose records are left out, so that its client must repeat it. Any
+// reserved quota is returned.
 func (c *Call) Withhold() {
 	if c.granted {
 		c.RefundGrant()

@@ -85,17 +85,20 @@ func (s *Session) Sent(work time.Duration) {
 	s.holding.Load().CountRequestTime(work)
 }
 
-// AddWait excludes the time since start from the request's handling time.
+// AddWait records the time since start as spent waiting for something other than a commit. Neither
+// quotas nor the metric of request duration count that time.
 func (c *Call) AddWait(start time.Time) { c.parked += time.Since(start) }
 
-// AddCommitWait records the time since start as spent waiting for a commit.
+// AddCommitWait records the time since start as spent waiting for a commit. Quotas do not count
+// that time, but the metric of request duration does.
 func (c *Call) AddCommitWait(start time.Time) { c.committing += time.Since(start) }
 
 // GroupContext returns a context that excludes waits for the group log from the
 // request's handling time. Matching topics and computing assignments still count.
 func (c *Call) GroupContext() context.Context { return group.WithWaitTime(c.Ctx, &c.committing) }
 
-// AwaitGroup is AwaitCommit for a call to a group that also computes. That part still counts as handling time.
+// AwaitGroup is like AwaitCommit, for a call to a group that both waits and computes. f must pass
+// its context to the group. Only the waits are excluded from the handling time.
 func (c *Call) AwaitGroup(f func(context.Context)) {
 	var waited, took time.Duration
 	c.AwaitCommit(func() {
@@ -106,5 +109,6 @@ func (c *Call) AwaitGroup(f func(context.Context)) {
 	c.committing -= took - waited
 }
 
-// ExemptTime exempts the request from request_percentage.
+// ExemptTime exempts the request from request_percentage, as Kafka does for Produce with acks=0. A
+// pool's limit on request time still applies.
 func (c *Call) ExemptTime() { c.exempt = true }

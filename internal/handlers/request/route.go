@@ -20,8 +20,11 @@ type Route struct {
 	duration prometheus.Observer
 }
 
-// On creates a route. Requests that implement codec.Resetter are reused once the handler
-// returns, so the response must not share their slices.
+// On creates the route of an API, which decodes the request and calls method. If method returns an
+// error, the connection is closed. If it returns neither that nor a response, nothing is sent.
+//
+// Requests that implement codec.Resetter are reused once the handler returns, so the response must
+// not share their slices.
 func On[Req, Resp any, P interface {
 	*Req
 	codec.Message

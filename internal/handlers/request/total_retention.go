@@ -9,10 +9,12 @@ import (
 	"kaasd/internal/tenant/stored"
 )
 
+// TotalProperty defines the read-only topic config that TotalEntries returns.
 var TotalProperty = metadata.Property{Type: metadata.String, Doc: "the total retention of the topic's tenant or broker, as JSON"}
 
-// TotalEntries returns the total retention of a topic if keys name it. An outsider does not learn a
-// tenant's total, unless it may change the topic's retention, as a copy does.
+// TotalEntries returns the config that shows a topic's total retention, if keys name it. A client
+// outside the tenant gets it only if it may change the topic's retention, as a tool that copies the
+// topic does.
 func (c *Call) TotalEntries(t *metadata.Topic, keys []string) []metadata.Entry {
 	if !slices.Contains(keys, stored.TopicTotalConfig) {
 		return nil

@@ -28,8 +28,8 @@ func (c *Call) ParkUntil(done <-chan struct{}) bool {
 	}
 }
 
-// Tenant returns whose turns the connection takes on a saturated CPU. Without a login or a pool,
-// only the client ID tells applications apart.
+// Tenant returns the tenant in whose turn the connection is served when the CPU or the disk is
+// saturated. Clients that have neither a login nor a pool are told apart by their client IDs.
 func (s *Session) Tenant() turns.Tenant {
 	t := s.holding.Load().Turns()
 	if t.User == kafka.Anonymous.Name {
@@ -38,8 +38,8 @@ func (s *Session) Tenant() turns.Tenant {
 	return t
 }
 
-// BeginWait shows the connection's tenant and client as waiting. Any goroutine may call end, once, except that only
-// the connection's own waits for memory.
+// BeginWait shows the connection's tenant and client as waiting, until end is called once. Any
+// goroutine may call end, unless the cause is memory: then only the connection's own may.
 func (s *Session) BeginWait(cause turns.Cause) (end func()) {
 	end = s.showWait(cause)
 	if cause != turns.ForMemory {
@@ -48,7 +48,8 @@ func (s *Session) BeginWait(cause turns.Cause) (end func()) {
 	start, endShown := time.Now(), end
 	return func() {
 		endShown()
-		// Requests that a limit or the disk releases together then wait a moment for memory, which is not their cause.
+		// When a limit or the disk releases many requests at once, they all wait briefly for memory.
+		// Only a long wait makes memory the cause of their delay.
 		if time.Since(start) >= time.Second {
 			s.lastWait = tenant.ForMemory
 		}
