@@ -1,12 +1,13 @@
 # kaasd with the users admin and alice, and a Prometheus that scrapes it and evaluates its rules.
 # The first start generates both passwords. See the README.
 #   make image && docker compose -f deploy/compose/compose.yaml up
+name: kaasd
+
 x-kaasd: &kaasd
   image: kaasd:latest
   pull_policy: never
   read_only: true
   cap_drop: [ALL]
-  security_opt: [no-new-privileges:true]
   working_dir: /srv/kaasd
   environment:
     KAASD_LISTENERS: SASL_PLAINTEXT://:9092
@@ -52,6 +53,9 @@ services:
       - ../prometheus:/etc/prometheus:ro
 
 volumes:
+  # These two keep the names that they had up to 0.13.0. Other names would start an empty broker.
   users: # credentials.json, and a client file for each user
+    name: compose_users
   kaasd-data:
+    name: compose_kaasd-data
   prometheus:

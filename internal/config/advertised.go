@@ -37,8 +37,12 @@ func (l *loader) parseAdvertisedFile(text string) ([]server.Listener, error) {
 	return listeners, nil
 }
 
-// dockerDesktopHost is the source address of published ports in Docker Desktop's VM.
-var dockerDesktopHost = netip.MustParseAddr("192.168.65.1")
+// The source addresses of published ports in the virtual machines of desktop engines. Neither
+// is the container's gateway.
+var (
+	dockerDesktopHost = netip.MustParseAddr("192.168.65.1")
+	podmanMachineHost = netip.MustParseAddr("192.168.127.1")
+)
 
 // containerHost returns the addresses from which a container's host connects. It returns
 // nil outside a container, and in Kubernetes, where other nodes also use the gateway.
@@ -48,7 +52,7 @@ func (s Sources) containerHost() []netip.Addr {
 	if !inContainer || s.Env["KUBERNETES_SERVICE_HOST"] != "" {
 		return nil
 	}
-	addrs := []netip.Addr{dockerDesktopHost}
+	addrs := []netip.Addr{dockerDesktopHost, podmanMachineHost}
 	proc, err := procfs.NewFS(s.root + "/proc")
 	if err != nil {
 		return addrs

@@ -11,9 +11,10 @@ func TestContainerHost(t *testing.T) {
 	const routes = "Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT\n" +
 		"eth0 00000000 010011AC 0003 0 0 0 00000000 0 0 0\neth0 000011AC 00000000 0001 0 0 0 0000FFFF 0 0 0\n"
 	for _, tt := range []struct{ marker, container, kubernetes, want string }{
-		{".dockerenv", "", "", "[192.168.65.1 172.17.0.1]"},
+		{".dockerenv", "", "", "[192.168.65.1 192.168.127.1 172.17.0.1]"},
+		{"run/.containerenv", "", "", "[192.168.65.1 192.168.127.1 172.17.0.1]"},
 		{"run/.containerenv", "", "192.0.2.1", "[]"},
-		{"read-only", "podman", "", "[192.168.65.1 172.17.0.1]"},
+		{"read-only", "podman", "", "[192.168.65.1 192.168.127.1 172.17.0.1]"},
 		{"other", "", "", "[]"},
 	} {
 		s := Sources{root: t.TempDir(), Env: map[string]string{"KUBERNETES_SERVICE_HOST": tt.kubernetes, "container": tt.container}}

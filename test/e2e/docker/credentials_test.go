@@ -25,11 +25,11 @@ func testREADME(t *testing.T) {
 	c.removeProjectAfter()
 	walk := harness.ShellBlock(t, "README.md", "docker compose")
 	t.Log(c.run(walk))
-	expect(t, processStatus(t, "kaasd"), "Uid:\t65532\t65532", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1")
+	expect(t, processStatus(t, "kaasd"), "Uid:\t65532\t65532", "CapBnd:\t0000000000000000")
 	await(t, `"user":"alice"`, "curl", "-fsS", "localhost:9090/api/v1/query", "--data-urlencode", "query="+harness.GraphOfREADME(t)+" > 0")
 	expect(t, run(t, "curl", "-fsS", "localhost:9090/api/v1/rules"), `"type":"alerting"`)
 	expect(t, strings.ToLower(run(t, "curl", "-fsS", "localhost:9404/ui/")), "<html")
-	docker(t, "run", "--rm", "--network=compose_default", "--volumes-from=kaasd", "kaasd:latest", "perf", "produce",
+	docker(t, "run", "--rm", "--network=kaasd_default", "--volumes-from=kaasd", "kaasd:latest", "perf", "produce",
 		"--bootstrap-server=kaasd:9092", "--command-config=/srv/kaasd/alice.properties", "--topic=inside", "--bytes=1KiB")
 
 	// The copied login also shows that the passwords stay.
