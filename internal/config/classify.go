@@ -13,6 +13,9 @@ import (
 func (l *loader) classify(entries []entry) {
 	x := l.index()
 	for _, e := range entries {
+		if e.source == fromFile && !l.check(variableInFile(e, x)) {
+			continue
+		}
 		switch {
 		case e.source == fromVariable && serviceLink.MatchString(e.name):
 		case e.source == fromVariable:
