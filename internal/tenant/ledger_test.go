@@ -97,7 +97,7 @@ func TestLimitOfPool(t *testing.T) {
 	first, second := l.Open(Owner{User: "etl-1"}), l.Open(Owner{User: "etl-2"})
 	first.Add(Groups, 2)
 	got, j := fill(second, Groups)
-	if want := `pool "etl" holds 3 of groups and needs 1 more, but its max_groups is 3`; got != 1 || j.Error() != want || kafka.CodeOf(j) != kafka.GroupMaxSizeReached {
+	if want := `pool "etl" holds 3 groups and needs 1 more, but its max_groups is 3`; got != 1 || j.Error() != want || kafka.CodeOf(j) != kafka.GroupMaxSizeReached {
 		t.Errorf("stopped at %d with %v, want 1 and %s", got, j.Unwrap(), want)
 	}
 	if n := logs.FilterField(zap.String("tenant", `pool "etl"`)).Len(); n != 1 {

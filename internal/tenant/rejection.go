@@ -2,6 +2,7 @@ package tenant
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -238,19 +239,25 @@ func (j *Rejection) storageAdvice() string {
 func (j *Rejection) Error() string {
 	r := j.Resource
 	used, allowed := r.Format(j.Used), r.Format(j.Limit)
+	held := used + " " + r.String()
+	if r.IsBytes() {
+		held = used + " of " + r.String()
+	} else if j.Used == 1 {
+		held = strings.TrimSuffix(held, "s")
+	}
 	holder := j.Tenant.String()
 	if j.account.isStored() {
 		holder = DescribePool(j.Tenant.Pool, true)
 	}
 	switch j.Cause {
 	case Limited:
-		text := fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
+		text := fmt.Sprintf("%s holds %s and needs %s more, but its %s is %s", holder, held, r.Format(j.wanted), r.Key(), allowed)
 		if advice := j.storageAdvice(); advice != "" {
 			text += " (" + advice + ")"
 		}
 		return text
 	case Unfair:
-		return fmt.Sprintf("%s holds %s of %s, and its fair limit is %s (%s)", holder, used, r, allowed, resources[r].remedy)
+		return fmt.Sprintf("%s holds %s, and its fair limit is %s (%s)", holder, held, allowed, resources[r].remedy)
 	}
 	return fmt.Sprintf("the broker's capacity for %s is used up: %s of %s are in use (%s)", r, used, allowed, resources[r].remedy)
 }
