@@ -51,6 +51,29 @@ func TestDenialsAreBounded(t *testing.T) {
 	})
 }
 
+func TestFailedLoginsOfOneUserDoNotHideEachOther(t *testing.T) {
+	e := newKafka()
+	failLogin(e, "other", "cron")
+	failLogin(e, "shop", "cart")
+	for i := range 100 {
+		failLogin(e, "shop", fmt.Sprint("checkout-", i))
+	}
+	clients := func() map[string]int {
+		counts := map[string]int{}
+		for _, c := range e.Usage(time.Now(), report.UsageFilter{Rejected: true}).Clients {
+			counts[c.Application]++
+		}
+		return counts
+	}
+	if diff := cmp.Diff(map[string]int{"cron": 1, "cart": 1, "checkout-*": 9}, clients()); diff != "" {
+		t.Errorf("clients by application (-want +got):\n%s", diff)
+	}
+	e.Denials().LoggedIn(usage.Key{User: "shop", ClientID: "cart"}, "")
+	if diff := cmp.Diff(map[string]int{"cron": 1, "checkout-*": 9}, clients()); diff != "" {
+		t.Errorf("after a login (-want +got):\n%s", diff)
+	}
+}
+
 func TestFailedLoginIsHiddenFromItsTenant(t *testing.T) {
 	e := newKafka()
 	setPolicy(t, e, "pools: [{name: shop, users: [shop], produce: 1000}]")

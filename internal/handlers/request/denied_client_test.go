@@ -172,7 +172,8 @@ func TestFailedLoginShowsAsRejected(t *testing.T) {
 		failure := &usage.Rejection{
 			At: time.Now().UTC(), Error: "SASL_AUTHENTICATION_FAILED", Message: "login from 10.0.0.7: " + auth.InvalidCredentials().Error(),
 		}
-		if diff := cmp.Diff(map[string]*usage.Rejection{"alice/billing": failure, "_unknown/typo": failure}, rejections(r)); diff != "" {
+		want := map[string]*usage.Rejection{"alice/first": failure, "alice/billing": failure, "_unknown/typo": failure}
+		if diff := cmp.Diff(want, rejections(r)); diff != "" {
 			t.Errorf("rejections (-want +got):\n%s", diff)
 		}
 		time.Sleep(usage.RejectionWindow)

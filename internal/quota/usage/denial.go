@@ -19,8 +19,11 @@ const (
 	ReasonLogin = "login"
 )
 
-// maxDenials bounds Denials. The oldest gives way.
-const maxDenials = 1000
+// These bound Denials. A client without a login chooses its client ID, so it must not evict another user's.
+const (
+	maxDenials       = 1000 // keys
+	maxClientsPerKey = 10
+)
 
 // Denial is a failed login, or a request that the authorizer has denied.
 type Denial struct {
@@ -30,14 +33,14 @@ type Denial struct {
 	Rejection Rejection
 }
 
-// DenialKey identifies the denials of which only the latest is kept.
+// DenialKey identifies the denials that share a series.
 type DenialKey struct{ User, Reason string }
 
-// Denials holds the latest Denial of each user and reason. It is apart from Table, so that clients
+// Denials holds the latest Denial of each client and reason. It is apart from Table, so that clients
 // without a login cannot evict a record there, or appear in a tenant's reports. It is safe for concurrent use.
 type Denials struct {
 	mu     sync.Mutex
-	latest map[DenialKey]*Denial
+	latest map[DenialKey][]*Denial // newest first, and never empty
 }
 
 // Add records a denial.
@@ -45,11 +48,22 @@ func (t *Denials) Add(d Denial) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.latest == nil {
-		t.latest = map[DenialKey]*Denial{}
+		t.latest = map[DenialKey][]*Denial{}
 	}
-	t.latest[DenialKey{d.User, d.Reason}] = &d
+	key := DenialKey{d.User, d.Reason}
+	others := slices.DeleteFunc(t.latest[key], func(o *Denial) bool { return o.ClientID == d.ClientID })
+	if len(others) == maxClientsPerKey {
+		// The pods of one service replace each other, so that they do not hide another service.
+		application := Application(d.ClientID)
+		i := slices.IndexFunc(others, func(o *Denial) bool { return Application(o.ClientID) == application })
+		if i < 0 {
+			i = len(others) - 1
+		}
+		others = slices.Delete(others, i, i+1)
+	}
+	t.latest[key] = slices.Insert(others, 0, &d)
 	if len(t.latest) > maxDenials {
-		oldest := slices.MaxFunc(slices.Collect(maps.Values(t.latest)), newestFirst)
+		oldest := slices.MaxFunc(slices.Collect(maps.Values(t.latest)), newestFirst)[0]
 		delete(t.latest, DenialKey{oldest.User, oldest.Reason})
 	}
 }
@@ -60,24 +74,31 @@ func (t *Denials) LoggedIn(client Key, host string) {
 	defer t.mu.Unlock()
 	for _, user := range []string{client.User, UnknownUser} {
 		key := DenialKey{user, ReasonLogin}
-		if d := t.latest[key]; d != nil && d.ClientID == client.ClientID && d.Host == host {
+		rest := slices.DeleteFunc(t.latest[key], func(d *Denial) bool { return d.ClientID == client.ClientID && d.Host == host })
+		if len(rest) == 0 {
 			delete(t.latest, key)
+		} else {
+			t.latest[key] = rest
 		}
 	}
 }
 
-// held returns the denials within series.Hold, newest first.
-func (t *Denials) held(now time.Time) []*Denial {
+// held returns the denials of each key that has one within series.Hold, newest first.
+func (t *Denials) held(now time.Time) (keys [][]*Denial) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.latest, func(_ DenialKey, d *Denial) bool { return now.Sub(d.Rejection.At) >= series.Hold })
-	return slices.SortedFunc(maps.Values(t.latest), newestFirst)
+	maps.DeleteFunc(t.latest, func(_ DenialKey, d []*Denial) bool { return now.Sub(d[0].Rejection.At) >= series.Hold })
+	for _, denials := range t.latest {
+		keys = append(keys, slices.Clone(denials))
+	}
+	slices.SortFunc(keys, newestFirst)
+	return keys
 }
 
 // FailedLogins returns the clients whose login has failed within RejectionWindow.
 func (t *Denials) FailedLogins(now time.Time) map[Key]*Rejection {
 	failed := map[Key]*Rejection{}
-	for _, d := range t.held(now) {
+	for _, d := range slices.Concat(t.held(now)...) {
 		if r := d.Rejection.recent(now); r != nil && d.Reason == ReasonLogin {
 			failed[d.Key] = r
 		}
@@ -88,7 +109,8 @@ func (t *Denials) FailedLogins(now time.Time) map[Key]*Rejection {
 // Scrape returns the time of each denial by label values. All but the n latest have the user kafka.OtherLabel.
 func (t *Denials) Scrape(n int, now time.Time) map[DenialKey]time.Time {
 	times := map[DenialKey]time.Time{}
-	for i, d := range slices.Backward(t.held(now)) {
+	for i, denials := range slices.Backward(t.held(now)) {
+		d := denials[0]
 		user := kafka.OtherLabel
 		if i < n {
 			user = kafka.Label(d.User)
@@ -98,4 +120,4 @@ func (t *Denials) Scrape(n int, now time.Time) map[DenialKey]time.Time {
 	return times
 }
 
-func newestFirst(a, b *Denial) int { return b.Rejection.At.Compare(a.Rejection.At) }
+func newestFirst(a, b []*Denial) int { return b[0].Rejection.At.Compare(a[0].Rejection.At) }
