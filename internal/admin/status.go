@@ -30,6 +30,8 @@ type Status struct {
 	// AnonymousAdmin means that a client without a login may change quotas, tenants and ACLs.
 	AnonymousAdmin bool   `json:"anonymous_admin"`
 	HTTPUser       string `json:"http_user,omitempty"` // of this request
+	// ClientFile is the path of an administrator's client file. Only kaasd demo knows one.
+	ClientFile string `json:"client_file,omitempty"`
 }
 
 // StaleQuotaFiles describes each source of quotas whose latest version was rejected.

@@ -44,6 +44,8 @@ type Holding struct {
 	Rejections int64  `json:"rejections"`
 	// RejectedBy names the tenant.Cause that made a request fail within the last minute.
 	RejectedBy string `json:"rejected_by,omitempty"`
+	// UnfitBatch is that of tenant.Status. Only storage has it.
+	UnfitBatch int64 `json:"unfit_batch,omitempty"`
 	// Utilisation is the used part of the tighter limit. Of a limit that each broker has, it
 	// is the part on FullestBroker.
 	Utilisation   float64         `json:"utilisation"`
@@ -120,6 +122,9 @@ func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
 		for r := range tenant.NumResources {
 			h := newHolding(r, status.Used[r], status.Limits[r], status.Fair[r], status.Counters.Rejections[r])
 			h.RejectedBy = status.RejectedBy[r]
+			if r == tenant.Storage {
+				h.UnfitBatch = status.UnfitBatch
+			}
 			if h.Used+h.Limit+h.Rejections > 0 || h.RejectedBy != "" {
 				add(&t.Resources, h)
 			}
@@ -152,7 +157,7 @@ func (s *Server) totalRetention(tenant string) *stored.RetentionStatus {
 func (all Tenants) fullest(n int) Tenants {
 	highest := func(t Tenant) (utilization float64) {
 		for _, h := range t.Resources {
-			if h.RejectedBy != "" {
+			if h.RejectedBy != "" || h.UnfitBatch > 0 {
 				return math.Inf(1)
 			}
 			utilization = max(utilization, h.Utilisation)
@@ -175,6 +180,7 @@ func mergeHoldings(lists [][]Holding, isClusterLimit func(resource string) bool)
 			merged.Used += h.Used
 			merged.Rejections += h.Rejections
 			merged.RejectedBy = cmp.Or(merged.RejectedBy, h.RejectedBy)
+			merged.UnfitBatch = max(merged.UnfitBatch, h.UnfitBatch)
 		}
 		total := partOf(merged.Used, merged.Limit)
 		if merged.Utilisation == 0 || (isClusterLimit(merged.Resource) && total >= merged.Utilisation) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
@@ -81,6 +82,11 @@ func (c *Client) CountRequest() error {
 
 // NoteRejection makes the reports show the client as rejected.
 func (c *Client) NoteRejection(r usage.Rejection) { c.record.Rejection.Set(r) }
+
+// NoteSuccess is usage.LastRejection.NoteSuccess for the client.
+func (c *Client) NoteSuccess(api string, now time.Time, isAllowed func(kafka.Operation, kafka.Resource) bool) {
+	c.record.Rejection.NoteSuccess(api, now, isAllowed)
+}
 
 // BeginWait shows the client as waiting, but not as throttled, until End is called on the result.
 func (c *Client) BeginWait(cause turns.Cause) turns.Wait { return c.record.Waits.Begin(cause) }

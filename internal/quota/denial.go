@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"strings"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -28,7 +27,7 @@ func (c *Client) NoteDenial(r usage.Rejection) {
 	c.enforcer.denials.Add(usage.Denial{Key: c.record.Key, Reason: usage.ReasonACL, Rejection: r})
 	// Write on a topic implies IdempotentWrite, so the denial that names the topic has the whole remedy.
 	last := c.record.Rejection.Recent(r.At)
-	namesTopic := last != nil && last.Denied != nil && strings.HasPrefix(last.Denied.Resource, kafka.TopicResource("").String())
+	namesTopic := last != nil && last.Denied != nil && !last.SucceededSince && last.Target.Type == kafka.ResourceTopic
 	if !namesTopic || r.Denied.Operation != kafka.OpIdempotentWrite.String() {
 		c.NoteRejection(r)
 	}

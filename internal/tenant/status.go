@@ -21,6 +21,9 @@ type Status struct {
 	StatusConnections int64
 	// RejectedBy names the Cause that made a request fail within the last minute, or is empty.
 	RejectedBy [NumResources]string
+	// UnfitBatch is the size of the last rejected batch for as long as the tenant's limit or fair
+	// limit on storage would reject it again, and otherwise 0.
+	UnfitBatch int64
 }
 
 // NearFairLimit returns the fair limit on r once the tenant holds half of it, unless its own limit
@@ -120,6 +123,11 @@ func (l *Ledger) status(a *account) Status {
 		s.RejectedBy[r] = a.rejectedBy(r)
 		s.Counters.Rejections[r] = a.rejections[r].Load()
 		s.Fair[r], _ = l.fairPart(a, r)
+	}
+	if last := a.lastRejected[Storage].Load(); last != nil {
+		if j := l.probe(a, true, Storage, last.amount, 0, 0); j.Enforced() && j.Cause != Full {
+			s.UnfitBatch = last.amount
+		}
 	}
 	if c := l.cluster.Load(); c != nil && !c.peers.IsController() {
 		s.Used[Partitions] = 0

@@ -100,6 +100,27 @@ func TestDenialOfATopicOutlastsThatOfIdempotence(t *testing.T) {
 	wantDenied(r, "alice/tester", permission("alice", "WRITE", "TOPIC:orders", "--producer --topic orders"))
 }
 
+func TestDenialEndsOnlyWithItsPermission(t *testing.T) {
+	r := NewFixture(t, WithACLs)
+	r.Topic("orders", 1)
+	r.Topic("other", 1)
+	admin := r.ConnectAs("admin")
+	CreateACLs(admin, Rule("User:alice", kafka.OpWrite, kafka.ResourceTopic, "other"))
+	p := r.ConnectAs("alice")
+	write := func(topic string, wantSucceeded bool) {
+		t.Helper()
+		p.Send(kafka.KeyProduce, 9, ProduceTo(topic, kafka.TopicID{}, 0, 1, Batch("a")))
+		if got := rejections(r)["alice/tester"]; got.SucceededSince != wantSucceeded {
+			t.Errorf("after a write to %s: got %+v, want SucceededSince %t", topic, got, wantSucceeded)
+		}
+	}
+	write("orders", false)
+	write("other", false)
+	CreateACLs(admin, Rule("User:alice", kafka.OpWrite, kafka.ResourceTopic, "orders"))
+	write("orders", true)
+	wantDenied(r, "alice/tester", permission("alice", "WRITE", "TOPIC:orders"))
+}
+
 func TestLookupsOfAToolAreNoRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewFixture(t, WithACLs)

@@ -17,6 +17,7 @@ func (c *Call) Code(err error) kafka.Code {
 	if code == kafka.NoError {
 		return code
 	}
+	c.failed = true
 	if code == kafka.UnknownServerError && errors.Is(err, context.Canceled) {
 		return code // the client has disconnected, which must not look like a fault of the broker
 	}

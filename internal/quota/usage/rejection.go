@@ -3,6 +3,8 @@ package usage
 import (
 	"sync/atomic"
 	"time"
+
+	"kaasd/internal/kafka"
 )
 
 // RejectionWindow is how long a client counts as rejected. It is longer than the window of
@@ -25,6 +27,13 @@ type Rejection struct {
 	Limit int64  `json:"limit,omitempty"`
 
 	Denied *Permission `json:"denied,omitempty"`
+	// Operation and Target are Denied as the authorizer takes it.
+	Operation kafka.Operation `json:"-"`
+	Target    kafka.Resource  `json:"-"`
+
+	// SucceededSince means that a later request of the same API has had no error, and that the
+	// client now has any denied permission.
+	SucceededSince bool `json:"succeeded_since,omitempty"`
 }
 
 // Permission is what the authorizer has denied.
@@ -42,6 +51,24 @@ type LastRejection struct{ last atomic.Pointer[Rejection] }
 
 // Set records a rejection.
 func (l *LastRejection) Set(r Rejection) { l.last.Store(&r) }
+
+// NoteSuccess sets SucceededSince after a request of api without an error, if isAllowed confirms
+// that a denial has ended. Every request calls it, so it allocates only to change the rejection.
+func (l *LastRejection) NoteSuccess(api string, now time.Time, isAllowed func(kafka.Operation, kafka.Resource) bool) {
+	last := l.last.Load()
+	if last == nil || last.SucceededSince || last.API != api || now.Before(last.At) || now.Sub(last.At) >= RejectionWindow {
+		return
+	}
+	if last.Denied != nil && !isAllowed(last.Operation, last.Target) {
+		return
+	}
+	succeeded := *last
+	succeeded.SucceededSince = true
+	if last.Denied != nil { // it needs no remedy any more
+		succeeded.Denied = &Permission{Operation: last.Denied.Operation, Resource: last.Denied.Resource}
+	}
+	l.last.CompareAndSwap(last, &succeeded) // a newer rejection stays
+}
 
 // Recent returns the rejection if it is within RejectionWindow, and otherwise nil.
 func (l *LastRejection) Recent(now time.Time) *Rejection { return l.last.Load().recent(now) }

@@ -111,6 +111,18 @@ func (a *Applier) Differences(t *stored.Tenant) (differences []Difference, isDec
 	return differences, true
 }
 
+// KeysFromFile returns the keys of a stored tenant that have the value of its entry. The Applier may be nil.
+func (a *Applier) KeysFromFile(t *stored.Tenant) (keys []string) {
+	differences, isDeclared := a.Differences(t)
+	for _, key := range stored.Keys {
+		differs := slices.ContainsFunc(differences, func(d Difference) bool { return d.Key == key.Name })
+		if isDeclared && !differs && t.Configs[key.Name] != "" {
+			keys = append(keys, key.Name)
+		}
+	}
+	return keys
+}
+
 // EncodeDifferences returns the value of DifferencesKey or KeptKey.
 func EncodeDifferences(key string, differences []Difference) string {
 	items := []any{}

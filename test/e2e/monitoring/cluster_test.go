@@ -23,6 +23,12 @@ func TestClusterUIAndDashboard(t *testing.T) {
 	browser.check(t, "twoBrokers", "narrowCluster")
 	checkClusterMetrics(t, c)
 
+	harness.Run(t, harness.Command(b.Binary, "quota", "set", "--bootstrap-server", b.Address, "--client-id", "reports", "produce=4KiB"))
+	throttled := newClient(t, b.Address, "reports")
+	produceDespiteErrors(t, throttled, "orders", 16<<10)
+	browser.check(t, "commandsInCluster")
+	throttled.Close()
+
 	must(t, c.Node(2).Stop())
 	browser.check(t, "afterHandover")
 	checkDashboard(t, "kaasd-cluster.json", b)

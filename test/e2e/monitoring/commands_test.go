@@ -30,20 +30,27 @@ type site struct {
 	t *testing.T
 }
 
+// openSite opens the UI of a broker with users, and gives its commands the operator's login.
+func openSite(t *testing.T, module string, brokers int, users []string, flags ...string) *site {
+	t.Helper()
+	b := harness.RunWithUsers(t, brokers, append(users, harness.Operator), flags...)
+	s := &site{b, openBrowser(t, b, module, "http://"+b.HTTP+"/ui/"), t}
+	must(t, os.Symlink(b.OperatorFlags(t)[3], filepath.Join(s.dir, "admin.properties")))
+	return s
+}
+
 // TestOfferedCommandsWork copies each command from the page, and runs it in a shell.
 func TestOfferedCommandsWork(t *testing.T) {
 	t.Parallel()
 	for name, brokers := range map[string]int{"two listeners": 0, "cluster": 2} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			users := []string{harness.Operator, "billing", "reader", "pods", "jobs", "admin-job", "shop", "logs"}
+			users := []string{"billing", "reader", "pods", "jobs", "admin-job", "shop", "logs"}
 			flags := []string{"--quota-model=kafka", "--quota-window-num=2", "--credentials-file", writeFile(t, t.TempDir(), "credentials.json", fileUser)}
 			if brokers > 0 {
 				flags = append(flags, "--cluster-shards=2")
 			}
-			b := harness.RunWithUsers(t, brokers, users, flags...)
-			s := &site{b, openBrowser(t, b, "commands.mjs", "http://"+b.HTTP+"/ui/"), t}
-			must(t, os.Symlink(b.OperatorFlags(t)[3], filepath.Join(s.dir, "admin.properties")))
+			s := openSite(t, "commands.mjs", brokers, users, flags...)
 			s.check(t, "firstTraffic", "suggestedPolicy")
 			s.allowClients()
 			s.raiseQuotas()
@@ -115,9 +122,6 @@ func (s *site) repeat(connect func() *kgo.Client, try func(context.Context, *kgo
 }
 
 func (s *site) allowClients() {
-	produce := func(ctx context.Context, c *kgo.Client) error {
-		return c.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr()
-	}
 	consume := func(ctx context.Context, c *kgo.Client) error { return c.PollFetches(ctx).Err() }
 	initialize := func(ctx context.Context, c *kgo.Client) error {
 		_, _, err := c.ProducerID(ctx)
@@ -137,7 +141,7 @@ func (s *site) allowClients() {
 		try        func(context.Context, *kgo.Client) error
 		options    []kgo.Opt
 	}{
-		{"allowProducer", "billing", produce, nil},
+		{"allowProducer", "billing", produceOrder, nil},
 		{"allowTransactions", "billing", initialize, []kgo.Opt{kgo.TransactionalID("pay $ments")}},
 		{"allowConsumer", "reader", consume, []kgo.Opt{kgo.ConsumeTopics("orders")}},
 		{"allowGroup", "reader", consume, []kgo.Opt{kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("it's,\u00a0mine")}},
@@ -150,7 +154,7 @@ func (s *site) allowClients() {
 	}
 
 	outdated := kgo.SASL(plain.Auth{User: "jobs", Pass: "outdated"}.AsMechanism())
-	_, stop := s.repeat(func() *kgo.Client { return s.connect("jobs", "nightly", outdated) }, produce)
+	_, stop := s.repeat(func() *kgo.Client { return s.connect("jobs", "nightly", outdated) }, produceOrder)
 	s.check(s.t, "failedLogin")
 	stop()
 }

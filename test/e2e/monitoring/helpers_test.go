@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"kaasd/test/harness"
@@ -67,8 +68,10 @@ func openBrowser(t *testing.T, b *harness.Broker, module, url string) *browser {
 func (b *browser) check(t *testing.T, steps ...string) {
 	t.Helper()
 	for _, step := range steps {
+		passes := func() int { return strings.Count(b.driver.Output(), "passed "+step+"\n") }
+		before := passes() // a step can run more than once
 		fmt.Fprintln(b.steps, step)
-		if !t.Run(step, func(t *testing.T) { must(t, b.driver.WaitForOutput("passed "+step+"\n")) }) {
+		if !t.Run(step, func(t *testing.T) { must(t, b.driver.WaitUntil(func() bool { return passes() > before })) }) {
 			t.FailNow()
 		}
 	}

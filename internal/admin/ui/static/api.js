@@ -45,13 +45,14 @@ export async function getBottlenecks({ usage }) {
 
 /** @returns {Promise<Snapshot>} */
 export async function loadSnapshot() {
-  const [status, usage, byTenant, policy, ready] = await Promise.all([
+  const [status, usage, byTenant, policy, { tenants }, ready] = await Promise.all([
     get("status"),
     get("usage", { group: "application", limit: ROWS }),
     get("usage", { group: "tenant", limit: ROWS }),
     get("policy"),
+    get("tenants", { limit: ROWS }),
     request("readyz"),
   ]);
   const checks = await ready.text();
-  return { status, usage, byTenant, policy, notReady: ready.ok ? "" : checks.replace("not ready:", "Failed checks:").trim() };
+  return { status, usage, byTenant, policy, holders: tenants, notReady: ready.ok ? "" : checks.replace("not ready:", "Failed checks:").trim() };
 }

@@ -4,11 +4,14 @@
 /** @import { Tone } from "./widgets.js" */
 import { h } from "./dom.js";
 import { bytes, count, plural, printable } from "./format.js";
-import { strong } from "./widgets.js";
+import { tenantLink } from "./links.js";
+import { holdingsOf, isFull } from "./views/tenant_row.js";
+import { name, strong } from "./widgets.js";
 
 /** The part of the disk that must remain writable to avoid a warning. */
 const MIN_WRITABLE = 0.1;
 const MAX_PENDING_SHOWN = 3;
+const MAX_FULL_SHOWN = 10;
 
 /** @type {Record<string, string>} */
 const UNAPPLIED_REASONS = {
@@ -81,10 +84,22 @@ function rejectionBanner(clients) {
 }
 
 /**
+ * Names the tenants that cannot write, also after their producers have given up.
+ * @param {Snapshot} snapshot
+ */
+function fullBanner({ holders }) {
+  const full = holders.filter((t) => holdingsOf(t).some((holding) => holding.resource === "storage" && isFull(holding)));
+  const links = full.slice(0, MAX_FULL_SHOWN).flatMap((t) => [" ", h("a", { href: tenantLink(t) }, name(t.pool ?? t.user ?? ""))]);
+  const rest = full.length > MAX_FULL_SHOWN ? [" and ", h("a", { href: "#/tenants" }, "more")] : [];
+  return full.length > 0 && h("p", { class: "banner bad" }, strong("Cannot write, because the storage limit is reached:"), ...links, ...rest);
+}
+
+/**
  * @param {Snapshot} snapshot
  * @param {string} view
  */
-export function banners({ status, notReady, usage }, view) {
+export function banners(snapshot, view) {
+  const { status, notReady, usage } = snapshot;
   const rejected = usage.summary.rejected_clients;
   const listsRejections = view === "clients" || view === "tenant";
   const inactive = status.counts.inactive_quotas ?? 0;
@@ -93,6 +108,7 @@ export function banners({ status, notReady, usage }, view) {
     ...(usage.brokers?.missing ?? []).map(({ id, reason }) => banner("warn", `Node ${id} is missing from these figures:`, reason)),
     offlineBanner(status),
     diskBanner(status),
+    fullBanner(snapshot),
     rejected > 0 && !listsRejections && rejectionBanner(rejected),
     ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
     unappliedBanner(status),

@@ -1,26 +1,43 @@
 // The kaasd commands that the UI offers. Each names this broker, whatever profile the shell has.
 
-/** @import { Entity, Status } from "./schema.js" */
+/** @import { Entity, Snapshot, Status } from "./schema.js" */
+import { h } from "./dom.js";
 import { quotaArgument, shellQuote } from "./format.js";
 import { command, hint } from "./widgets.js";
 
-/** The protocols on which an administrator can log in, those that need the least first. */
-const LOGIN_PROTOCOLS = ["SASL_PLAINTEXT", "SASL_SSL", "SSL"];
+const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /**
- * Returns a command with the flags for a listener on which it is allowed.
+ * Returns one listener of each protocol on which an administrator may succeed, the most likely first.
+ * @param {Status} status
+ */
+function adminListeners({ listeners, anonymous_admin }) {
+  // "kaasd init" writes a client file for its one SASL listener, and others are added after that.
+  const sasl = listeners.map((l) => l.protocol).filter((protocol) => protocol.startsWith("SASL_"));
+  const logins = [...new Set(sasl), "SSL"];
+  // A client without a login may be an administrator only on the broker's machine.
+  const protocols = anonymous_admin && LOOPBACK.test(location.hostname) ? ["PLAINTEXT", ...logins] : [...logins, "PLAINTEXT"];
+  return protocols.flatMap((protocol) => {
+    const candidates = listeners.filter((l) => l.protocol === protocol);
+    // Of an internal and an external listener, the operator reaches the one with the host of this page.
+    return candidates.find((l) => l.advertised.startsWith(`${location.hostname}:`)) ?? candidates.slice(0, 1);
+  });
+}
+
+/**
+ * Returns a command with the flags for a listener on which it is allowed. The page cannot see the
+ * protocol of the operator's client file, so it also names the addresses for the other protocols.
  * @param {string[]} lines the commands, which run one after the other
  * @param {Status} status
  */
-export function kafkaCommand(lines, { listeners, anonymous_admin }) {
-  const protocols = anonymous_admin ? ["PLAINTEXT", ...LOGIN_PROTOCOLS] : [...LOGIN_PROTOCOLS, "PLAINTEXT"];
-  const usable = protocols.flatMap((protocol) => listeners.filter((l) => l.protocol === protocol));
-  // Of an internal and an external listener, the operator reaches the one with the host of this page.
-  const nearby = usable.find((l) => l.protocol === usable[0].protocol && l.advertised.startsWith(`${location.hostname}:`));
-  const listener = nearby ?? usable.at(0);
+export function kafkaCommand(lines, status) {
+  const [listener, ...others] = adminListeners(status);
   if (!listener) return command(lines.join(" && "));
-  const login = listener.protocol === "PLAINTEXT" ? "" : " --command-config admin.properties";
-  return command(lines.map((line) => `${line} --bootstrap-server ${shellQuote(listener.advertised)}${login}`).join(" && "));
+  const login = listener.protocol === "PLAINTEXT" ? "" : ` --command-config ${shellQuote(status.client_file ?? "admin.properties")}`;
+  const offer = command(lines.map((line) => `${line} --bootstrap-server ${shellQuote(listener.advertised)}${login}`).join(" && "));
+  const alternatives = others.filter((l) => l.protocol !== "PLAINTEXT").map((l) => ` For ${l.protocol}, use ${l.advertised}.`);
+  if (!login || alternatives.length === 0) return offer;
+  return h("div", { class: "step" }, offer, hint(`That address takes a client file for ${listener.protocol}.${alternatives.join("")}`));
 }
 
 /**
@@ -35,16 +52,26 @@ export function httpCommand(line, { http_user }) {
 }
 
 /**
+ * Returns the path of the tenant file, if a key of a stored tenant has its value from there.
+ * @param {string | undefined} tenant
+ * @param {string} key as in a pool
+ * @param {Snapshot} snapshot
+ */
+export function fileOfKey(tenant, key, { policy, status }) {
+  return policy.pools.find((p) => p.name === tenant)?.from_file?.includes(key) ? status.tenants_file?.file : undefined;
+}
+
+/**
  * Returns the command that sets a limit of a stored tenant.
  * @param {string} tenant
  * @param {string} key as in a pool
  * @param {string} value
- * @param {Status} status
+ * @param {Snapshot} snapshot
  */
-export function tenantCommand(tenant, key, value, status) {
-  const set = kafkaCommand([`kaasd tenant set ${shellQuote(tenant)} --${key.replaceAll("_", "-")} ${value}`], status);
-  const file = status.tenants_file?.file;
-  return file ? [hint(`If ${file} declares this tenant, set "${key}" there instead, because a command departs from the file.`), set] : [set];
+export function tenantCommand(tenant, key, value, snapshot) {
+  const set = kafkaCommand([`kaasd tenant set ${shellQuote(tenant)} --${key.replaceAll("_", "-")} ${value}`], snapshot.status);
+  const file = fileOfKey(tenant, key, snapshot);
+  return file ? [hint(`In ${file}, set "${key}" of tenant ${tenant} to ${value}. This command departs from that file:`), set] : [set];
 }
 
 /**

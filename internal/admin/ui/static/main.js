@@ -44,6 +44,8 @@ let page = "";
 const positions = new Map();
 /** @type {number | undefined} Where to scroll once the page has its rows. */
 let pendingPosition;
+/** Whether the previous entry of the browser's history is this page without the open details. */
+let openedFromPage = false;
 
 function currentView() {
   const { path } = route();
@@ -51,6 +53,7 @@ function currentView() {
 }
 
 function navigate() {
+  openedFromPage = page === clientLink(null) && !dialog.open && !pendingDetail;
   if (page !== clientLink(null)) {
     positions.set(page, scrollY);
     page = clientLink(null);
@@ -137,6 +140,13 @@ function changeControl({ target }) {
   wake();
 }
 
+/** Takes the details out of the browser's history, so that Back does not reopen them. */
+function leaveDetail() {
+  if (!route().client) return; // Back has closed them
+  if (openedFromPage) history.back();
+  else location.replace(clientLink(null));
+}
+
 history.scrollRestoration = "manual"; // the browser would scroll before the view has changed
 addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
@@ -144,7 +154,7 @@ addEventListener("click", followRowLink);
 addEventListener("input", changeControl);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => wake());
 byId("detail-close").addEventListener("click", () => dialog.close());
-dialog.addEventListener("close", () => location.assign(clientLink(null)));
+dialog.addEventListener("close", leaveDetail);
 navigate();
 
 // Refreshes never overlap, so a slow response cannot replace a newer one.

@@ -5,8 +5,8 @@
 import { get, MAX_TENANTS } from "./api.js";
 import { kafkaCommand, tenantCommand } from "./commands.js";
 import { h } from "./dom.js";
-import { bytes, count, exactBytes, policyFile, printable } from "./format.js";
-import { hint, NEAR_LIMIT } from "./widgets.js";
+import { bytes, count, elapsed, exactBytes, policyFile, printable } from "./format.js";
+import { hint, isResolved, NEAR_LIMIT } from "./widgets.js";
 
 /** @type {Record<string, string | undefined>} What helps against an error that no limit of a tenant causes. */
 const REMEDIES = {
@@ -33,7 +33,8 @@ const WAYS_TO_FREE = {
  * @param {Snapshot} snapshot
  * @returns {Child[]}
  */
-export function holdingRemedy(pool, { resource, unit, used, limit }, { policy, status }) {
+export function holdingRemedy(pool, { resource, unit, used, limit, unfit_batch = 0 }, snapshot) {
+  const { policy, status } = snapshot;
   const free = WAYS_TO_FREE[resource] ?? "";
   const key = `max_${resource}`;
   if (!limit) return [hint(`${free} Or give the broker more capacity, of which this tenant has its fair share.`)];
@@ -41,8 +42,8 @@ export function holdingRemedy(pool, { resource, unit, used, limit }, { policy, s
     return [hint(`${free} Or raise "${key}" of pool ${pool} in ${policyFile(status)}.`)];
   }
   let raised = 2 * limit;
-  while (used >= NEAR_LIMIT * raised) raised *= 2; // the limit may have been set below what it holds
-  return [hint(`${free} Or raise the limit:`), ...tenantCommand(pool, key, unit === "bytes" ? exactBytes(raised) : String(raised), status)];
+  while (used + unfit_batch >= NEAR_LIMIT * raised) raised *= 2; // the limit may have been set below what it holds
+  return [hint(`${free} Or raise the limit:`), ...tenantCommand(pool, key, unit === "bytes" ? exactBytes(raised) : String(raised), snapshot)];
 }
 
 /**
@@ -54,7 +55,7 @@ async function limitRemedy({ resource, pool = "", key, limit = 0 }, snapshot) {
   const { tenants } = await get("tenants", { search: pool, limit: MAX_TENANTS });
   const holding = tenants.find((t) => t.pool === pool)?.resources.find((r) => r.resource === resource);
   if (!holding?.limit) return [hint(`Since then, ${key} has been removed.`)];
-  if (holding.limit > limit && holding.used < NEAR_LIMIT * holding.limit) {
+  if (holding.limit > limit && holding.used < NEAR_LIMIT * holding.limit && !holding.unfit_batch) {
     return [hint(`Since then, ${key} has been raised to ${holding.unit === "bytes" ? bytes(holding.limit) : count(holding.limit)}.`)];
   }
   return holdingRemedy(pool, holding, snapshot);
@@ -79,10 +80,13 @@ function permissionRemedy({ operation, resource, by_deny_acl, advice, commands =
  */
 export async function explainRejection({ rejected }, snapshot) {
   if (!rejected) return [];
-  const what = rejected.api ? `${rejected.api} fails with ${rejected.error}` : "Connections are closed";
+  const what = rejected.api ? `${rejected.api} ${isResolved(rejected) ? "failed" : "fails"} with ${rejected.error}` : "Connections are closed";
   const cause = h("p", {}, what, rejected.message && `: ${printable(rejected.message)}`);
-  if (rejected.denied) return [cause, ...permissionRemedy(rejected.denied, snapshot)];
-  if (rejected.key) return [cause, ...(await limitRemedy(rejected, snapshot))];
+  const since = rejected.succeeded_since ? ` A later ${rejected.api} request has succeeded.` : "";
+  const age = hint(`That was ${elapsed(rejected.at, snapshot.usage.as_of)} ago.${since}`);
+  if (isResolved(rejected)) return [cause, age];
+  if (rejected.denied) return [cause, age, ...permissionRemedy(rejected.denied, snapshot)];
+  if (rejected.key) return [cause, age, ...(await limitRemedy(rejected, snapshot))];
   const text = REMEDIES[rejected.error ?? ""]; // the message of a budget has its own remedy
-  return [cause, text && hint(text)];
+  return [cause, age, text && hint(text)];
 }

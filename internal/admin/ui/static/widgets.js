@@ -169,11 +169,17 @@ export function bar(use, own) {
 export const waitCause = (waiting) => (waiting.cpu_limit_cores ? "cpu limit" : waiting.for);
 
 /**
+ * Reports whether the cause of a rejection is gone. After a rejected write, the next batch may fail again.
+ * @param {Rejection} rejection
+ */
+export const isResolved = ({ denied, succeeded_since }) => Boolean(denied && succeeded_since);
+
+/**
  * Shows a rejection, or the share of time throttled or waiting, or else the excess over a limit in observe mode.
  * @param {Record<Direction, Traffic> & {throttled_share?: number, waiting?: Waiting, rejected?: Rejection}} usage
  */
 export function stateBadge({ produce, fetch, throttled_share, waiting, rejected }) {
-  if (rejected) return badge("Rejected", "bad");
+  if (rejected && !isResolved(rejected)) return badge("Rejected", "bad");
   const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
   if (waiting && waiting.share > share) return badge(`Waiting ${percent(waiting.share)} for ${waitCause(waiting)}`, "warn");
   if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");

@@ -108,6 +108,7 @@ func (d *Demo) brokerConfig(build admin.Build) broker.Config {
 	c.Build = build
 	c.DataDir = filepath.Join(d.dir, "data")
 	c.CredentialsFile = filepath.Join(d.dir, "credentials.json")
+	c.ClientFile = d.loginPath(d.bob)
 	c.Listeners = []server.Listener{{Name: "SASL_PLAINTEXT", Protocol: server.SASLPlaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 	c.HTTP.Listen = "127.0.0.1:0"
 	c.Properties["group.initial.rebalance.delay.ms"] = "0" // for consumers that connect under --keep or --serve
@@ -206,11 +207,13 @@ func (d *Demo) WriteLogins() (logins Logins, err error) {
 	return logins, err
 }
 
+func (d *Demo) loginPath(u *user) string { return filepath.Join(d.dir, u.name+".properties") }
+
 func (d *Demo) writeLogin(u *user) (string, error) {
 	const template = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;
 `
-	path := filepath.Join(d.dir, u.name+".properties")
+	path := d.loginPath(u)
 	return path, os.WriteFile(path, fmt.Appendf(nil, template, u.name, u.password), 0o600)
 }

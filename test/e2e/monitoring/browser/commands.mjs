@@ -64,7 +64,7 @@ export const allowCreation = (page) => runOffered(page, /^kaasd acl add --user r
 /** @param {Page} page */
 export async function failedLogin(page) {
   await openTenant(page, "owner=jobs");
-  await shows(page, "#tenant-summary", /^Rejected now nightly jobs Rejected Connections are closed: login from 127.0.0.1: SASL_AUTHENTICATION_FAILED/);
+  await shows(page, "#tenant-summary", /^Rejected in the last minute nightly jobs Rejected Connections are closed: login from 127.0.0.1: SASL_AUTHENTICATION_FAILED/);
 }
 
 /** @param {Page} page */

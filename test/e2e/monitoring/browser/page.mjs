@@ -32,7 +32,7 @@ export async function openView(page, name) {
 
 export async function closeDetail(page) {
   await page.keyboard.press("Escape");
-  await page.waitForURL(/#\/clients(?!.*client_id=)/);
+  await page.waitForURL(/\/ui\/($|#\/clients(?!.*client_id=))/);
 }
 
 export async function screenshot(page, name) {
@@ -84,5 +84,13 @@ export async function runOffered(page, pattern, flags = "") {
     return copied;
   });
   await page.evaluate(() => getSelection().empty());
-  return execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command} ${flags}`], { cwd: process.env.COMMAND_DIR, encoding: "utf8" });
+  return run(`${command} ${flags}`);
+}
+
+/**
+ * Runs a command as the operator would, and returns its output.
+ * @param {string} command
+ */
+export function run(command) {
+  return execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command}`], { cwd: process.env.COMMAND_DIR, encoding: "utf8" });
 }

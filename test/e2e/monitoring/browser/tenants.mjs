@@ -11,7 +11,7 @@ const CHART_MS = 45_000; // of traffic for a picture
 /** @param {Page} page */
 export async function rejectedFirst(page) {
   const first = "#clients > :first-child";
-  await shows(page, first, /^Rejected now log-shipper logs in tenant logs Rejected Produce fails with POLICY_VIOLATION: tenant "logs" .* max_storage is 1.0 MiB/);
+  await shows(page, first, /^Rejected in the last minute log-shipper logs in tenant logs Rejected Produce fails with POLICY_VIOLATION: tenant "logs" .* max_storage is 1.0 MiB/);
   await shows(page, `${first} code`, /^kaasd tenant set logs --max-storage 2MiB /);
   await shows(page, "#client-table tr", /^log-shipper logs in tenant logs Rejected .* max_storage/);
   await shows(page, "#throttled", /tenant shop limits produce to 512 KiB\/s .* checkout-\* of shop uses \d+% of it/);
@@ -76,7 +76,7 @@ export async function noisyApplication(page) {
 export async function narrowTenant(page) {
   await page.setViewportSize({ width: 360, height: 1600 });
   await fitsWidth(page, "narrow-tenant");
-  for (const [view, text] of Object.entries({ Tenants: /stored tenant/, Clients: /Rejected now/ })) {
+  for (const [view, text] of Object.entries({ Tenants: /stored tenant/, Clients: /Rejected in the last minute/ })) {
     await openView(page, view);
     await shows(page, ".view", text);
     await fitsWidth(page, `narrow-stored-${view}`);

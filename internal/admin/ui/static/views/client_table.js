@@ -7,7 +7,7 @@ import { h } from "../dom.js";
 import { count, printable } from "../format.js";
 import { add, clientKey, clientSamples } from "../history.js";
 import { clientLink } from "../links.js";
-import { clientLabel, dim, name, owner, plainRate, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
+import { clientLabel, dim, isResolved, name, owner, plainRate, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
 
 /**
  * @param {Client} client
@@ -27,7 +27,7 @@ const trendCell = (key) => sparkline(add(clientSamples(key, "produce", "rate"), 
 /** @param {Client} client */
 function limitCell(client) {
   if (client.rejected?.key) return client.rejected.key;
-  if (client.rejected?.denied) return "ACL";
+  if (client.rejected?.denied && !isResolved(client.rejected)) return "ACL";
   const quota = mainQuota(client);
   if (quota !== "produce" && quota !== "fetch") return `${quota} quota`;
   const { limit } = client[quota];

@@ -7,7 +7,7 @@ import { kafkaCommand } from "../commands.js";
 import { byId, render, valueOf } from "../dom.js";
 import { count, plural, rate } from "../format.js";
 import { record, recordClient, samples } from "../history.js";
-import { rejectedEntries, throttledEntries, waitingEntries } from "../problems.js";
+import { rejectedEntries, throttledEntries, waitingEntries, withProblems } from "../problems.js";
 import { empty, rowCount, stat } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
 
@@ -59,10 +59,12 @@ function showStats({ usage: { summary, window_seconds, brokers }, policy: { brok
 async function showTable({ usage, status }) {
   const [search, sort, group] = [valueOf("client-search"), valueOf("client-sort"), valueOf("client-group")];
   const isDefault = !search && sort === "rate" && group === "application";
-  const { clients, summary } = isDefault ? usage : await get("usage", { search, sort, group, limit: ROWS });
+  const query = { search, sort, group, limit: ROWS };
+  const found = isDefault ? usage : await get("usage", query);
+  const clients = await withProblems(found, query);
   // A search can select a part of a group.
   if (!search || group === "client_id") for (const client of clients) recordClient(client, group);
-  render("client-count", rowCount(clients.length, summary.matched));
+  render("client-count", rowCount(clients.length, found.summary.matched));
   if (clients.length > 0) {
     render("client-table", clientTable(clients, group));
   } else if (search) {

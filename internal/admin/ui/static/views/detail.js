@@ -1,9 +1,10 @@
 // One client: its charts, every limit that applies to it, and its connections.
 
-/** @import { Client, ClientName, Connection, Resolution, Snapshot } from "../schema.js" */
+/** @import { Client, ClientName, Connection, Resolution, Snapshot, Source } from "../schema.js" */
 import { advise, explainWait, limitName, mainQuota } from "../advice.js";
 import { DIRECTIONS, get, getBottlenecks, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
+import { fileOfKey } from "../commands.js";
 import { h, render } from "../dom.js";
 import { bytes, elapsed, plural, printable, quotaValue } from "../format.js";
 import { clientKey, clientSamples, recordClient } from "../history.js";
@@ -39,7 +40,7 @@ export async function showDetail(snapshot, id) {
   render("detail-title", name(id.client_id), small("User ", tenant));
   render(
     "detail-tables",
-    card("Limits", limitTable(resolution)),
+    card("Limits", limitTable(resolution, snapshot)),
     card(`Connections (${rowCount(connections.length, matched)})`, matched > 0 && connectionTable(connections, usage.as_of)),
   );
   for (const direction of DIRECTIONS) {
@@ -53,20 +54,28 @@ export async function showDetail(snapshot, id) {
  * @param {Snapshot} snapshot
  */
 async function adviceList(client, snapshot) {
-  const { status, usage } = snapshot;
+  const { usage } = snapshot;
   const bottlenecks = await getBottlenecks(snapshot);
   const last = client.last_throttled_at;
   const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
   if (client.rejected && client.throttled_share + client.produce.rate + client.fetch.rate === 0) quotas.clear();
-  const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status, bottlenecks)));
+  const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, snapshot, bottlenecks)));
   if (client.waiting) advice.unshift([explainWait(client.waiting)]);
   if (client.rejected) advice.unshift(await explainRejection(client, snapshot));
   return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
 }
 
-/** @param {Resolution} resolution */
-function limitTable({ quotas, shared = [] }) {
+/**
+ * @param {Resolution} resolution
+ * @param {Snapshot} snapshot
+ */
+function limitTable({ quotas, shared = [] }, snapshot) {
+  /** @param {{quota: string, source?: Source, scope?: string, name?: string}} limit */
+  const sourceOf = ({ quota, source, scope, name: pool }) => {
+    const file = scope === "pool" ? fileOfKey(pool, quota, snapshot) : undefined;
+    return file?.split("/").at(-1) ?? (source && SOURCES[source]);
+  };
   const rows = quotas.flatMap((q) => [
     ...(q.limit === null ? [] : [{ ...q, limit: q.limit, origin: `${q.level} quota`, state: q.enforced ? "enforced" : "not enforced" }]),
     ...q.hidden.map((hidden) => ({ ...hidden, quota: q.quota, shared_by: "", origin: `${hidden.level} quota`, state: "overridden" })),
@@ -76,7 +85,7 @@ function limitTable({ quotas, shared = [] }) {
   return table(rows, [
     { title: "Quota", cell: (r) => r.quota },
     { title: "Limit", number: true, cell: (r) => quotaValue(r.quota, r.limit) },
-    { title: "Set by", cell: (r) => [r.origin, small(r.source && SOURCES[r.source])] },
+    { title: "Set by", cell: (r) => [r.origin, small(sourceOf(r))] },
     { title: "Shared by", cell: (r) => h("p", {}, printable(r.shared_by ?? "")) },
     { title: "State", cell: (r) => badge(r.state, r.state === "enforced" ? "good" : "") },
   ]);

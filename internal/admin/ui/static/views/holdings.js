@@ -13,7 +13,7 @@ export const hasFairLimit = ({ limit, fair_limit }) => Boolean(fair_limit && (!l
 
 /** @param {Holding} holding */
 export function holdingCell(holding) {
-  const { unit, used, limit, fair_limit, utilisation, fullest_broker, rejections, rejected_by } = holding;
+  const { unit, used, limit, fair_limit, utilisation, fullest_broker, rejections, rejected_by, observed } = holding;
   const amount = unit === "bytes" ? bytes : count;
   const fair = hasFairLimit(holding);
   const allowed = fair ? fair_limit : limit;
@@ -27,7 +27,7 @@ export function holdingCell(holding) {
     bound ? dim(bound) : null,
     allowed ? bar(utilisation, utilisation) : null,
     fullest_broker !== undefined && utilisation >= 0.01 && small(`${percent(utilisation)} on node ${fullest_broker}`),
-    rejections > 0 && badge(`${count(rejections)} rejected`, rejected_by ? "bad" : ""),
+    rejections > 0 && badge(`${count(rejections)} ${observed ? "would be rejected" : "rejected"}`, rejected_by ? "bad" : ""),
   );
 }
 

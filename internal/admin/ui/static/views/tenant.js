@@ -6,12 +6,12 @@
 import { DIRECTIONS, get, MAX_TENANTS, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
 import { byId, h, render } from "../dom.js";
-import { percent, printable } from "../format.js";
+import { bytes, percent, printable } from "../format.js";
 import { record, recordClient, samples, tenantKey } from "../history.js";
 import { route } from "../links.js";
-import { rejectedEntries, throttledEntries, waitingEntries } from "../problems.js";
+import { rejectedEntries, throttledEntries, waitingEntries, withProblems } from "../problems.js";
 import { holdingRemedy } from "../rejections.js";
-import { badge, card, dim, empty, name, rowCount, small } from "../widgets.js";
+import { badge, card, dim, empty, hint, name, rowCount, small } from "../widgets.js";
 import { applicationSeries, clientTable } from "./client_table.js";
 import { tenantGroups } from "./groups.js";
 import { hasFairLimit, holdingCell, resourceName, retentionCell } from "./holdings.js";
@@ -46,14 +46,16 @@ export async function showTenant(snapshot) {
   /** @type {Record<string, string>} */
   const members = tenant.pool === undefined ? { pool: "", user: tenant.user ?? "" } : { pool: tenant.pool };
   const owned = { owner: tenant.pool ? `pool:${tenant.pool}` : `user:${tenant.user || "_unowned"}`, limit: ROWS };
+  const query = { ...members, group: "application", limit: ROWS };
   const [total, applications, { tenants }, problems, topics, groups] = await Promise.all([
     get("usage", { ...members, group: "tenant" }),
-    get("usage", { ...members, group: "application", limit: ROWS }),
+    get("usage", query),
     get("tenants", { search: tenant.pool ?? tenant.user ?? "", limit: MAX_TENANTS }),
     problemCards(members, snapshot),
     get("topics", owned),
     get("groups", owned),
   ]);
+  const clients = await withProblems(applications, query);
   if (shown !== tenantKey(tenant)) return;
   const row = tenantRows(total.clients, tenants, snapshot.policy).find((r) => tenantKey(r) === tenantKey(tenant));
   showTitle(tenant, row);
@@ -62,10 +64,9 @@ export async function showTenant(snapshot) {
     return;
   }
   byId("tenant-charts").hidden = false;
-  const { clients, summary } = applications;
   render("tenant-summary", ...problems, holdingCard(row, snapshot), card("Limits and use", limitGrid(row)));
   const list = clients.length > 0 ? clientTable(clients, "application") : empty("No applications", "No client of this tenant has connected recently.");
-  render("tenant-tables", card(`Applications (${rowCount(clients.length, summary.matched)})`, list));
+  render("tenant-tables", card(`Applications (${rowCount(clients.length, applications.summary.matched)})`, list));
   render("tenant-names", tenantTopics(topics), tenantGroups(groups));
   drawCharts(row, clients);
 }
@@ -95,7 +96,7 @@ async function problemCards(members, snapshot) {
     throttledEntries(members, snapshot),
     waitingEntries(members),
   ]);
-  return [entryCard("Rejected now", rejected), entryCard("Throttled or waiting now", [...throttled, ...waiting.entries])];
+  return [entryCard("Rejected in the last minute", rejected), entryCard("Throttled or waiting now", [...throttled, ...waiting.entries])];
 }
 
 /**
@@ -114,7 +115,9 @@ function holdingCard({ pool = "", held, usage }, snapshot) {
   const entries = held.filter((holding) => isNearLimit(holding) && holding.resource !== explained).map((holding) => {
     const limit = hasFairLimit(holding) ? undefined : holding.limit;
     const cause = h("p", {}, `It holds ${percent(holding.utilisation)} of its ${limit ? "" : "fair "}limit on ${resourceName(holding)}.`);
-    return h("div", { class: "advice" }, cause, ...holdingRemedy(pool, { ...holding, limit }, snapshot));
+    const unfit = holding.unfit_batch ? hint(`Its last rejected batch, of ${bytes(holding.unfit_batch)}, would still not fit.`) : null;
+    const observed = holding.observed && hint("The limit is in observe mode, so it rejects nothing yet.");
+    return h("div", { class: "advice" }, cause, unfit, observed, ...holdingRemedy(pool, { ...holding, limit }, snapshot));
   });
   return entryCard("At or near a limit", entries);
 }

@@ -5,8 +5,8 @@
 import { limitName, mainQuota } from "../advice.js";
 import { percent, rate } from "../format.js";
 import { tenantKey } from "../history.js";
-import { NEAR_LIMIT, plainRate, sharedBar, usageBar, waitCause } from "../widgets.js";
-import { resourceName } from "./holdings.js";
+import { isResolved, NEAR_LIMIT, plainRate, sharedBar, usageBar, waitCause } from "../widgets.js";
+import { hasFairLimit, resourceName } from "./holdings.js";
 
 /** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share, retention?: TotalRetention}} TenantRow */
 /** @typedef {{rank: number, text: string, tone: Tone, cause?: string}} State a higher rank is worse */
@@ -17,6 +17,17 @@ const FULL_BYTES = 0.97;
 /** The resources whose idle entries are evicted at the limit, so that a full one does no harm. */
 const EVICTED = new Set(["fetch_sessions", "fetch_session_bytes", "transactional_ids", "transactional_id_bytes", "producers"]);
 const TRANSIENT = new Set([...EVICTED, "transactions"]);
+
+/**
+ * Marks the holdings whose limit rejects nothing. A fair limit also applies in observe mode.
+ * @param {Holder} holder
+ * @returns {Holding[]}
+ */
+export function holdingsOf({ mode, resources }) {
+  /** @param {Holding} h */
+  const onlyOwnLimit = (h) => Boolean(h.limit) && !hasFairLimit(h) && !h.rejected_by && !h.unfit_batch;
+  return resources.map((h) => ({ ...h, observed: mode === "observe" && onlyOwnLimit(h) }));
+}
 
 /**
  * Joins the three responses that describe tenants.
@@ -37,7 +48,7 @@ export function tenantRows(usage, holders, policy) {
   for (const pool of policy.pools) rowOf({ pool: pool.name }).config = pool;
   for (const share of policy.tenants) rowOf(share).share = share;
   for (const row of usage) rowOf(row).usage = row;
-  for (const holder of holders) if (holder.resources.length > 0) rowOf(holder).held = holder.resources;
+  for (const holder of holders) if (holder.resources.length > 0) rowOf(holder).held = holdingsOf(holder);
   for (const holder of holders) if (holder.total_retention) rowOf(holder).retention = holder.total_retention;
   // Sessions and producer IDs outlast their clients, also those of a deleted tenant.
   return [...rows.values()].filter((t) => t.pool || t.usage || t.held.some((h) => !TRANSIENT.has(h.resource)));
@@ -58,17 +69,21 @@ export function tenantKind({ pool, user, usage, config }) {
  */
 export function fullest({ held }) {
   /** @param {Holding} holding */
-  const rank = ({ resource, utilisation, rejected_by }) => (rejected_by ? Number.MAX_VALUE : EVICTED.has(resource) ? -1 : utilisation);
+  const rank = ({ resource, utilisation, rejected_by, unfit_batch }) =>
+    rejected_by || unfit_batch ? Number.MAX_VALUE : EVICTED.has(resource) ? -1 : utilisation;
   // A tenant's own limit says more than a sliver of a budget.
   const relevant = held.filter((h) => h.limit || h.rejected_by || h.utilisation >= 0.01 || h.resource === "storage");
   return relevant.toSorted((a, b) => rank(b) - rank(a)).at(0);
 }
 
 /** @param {Holding} holding */
-export const isNearLimit = ({ resource, utilisation }) => utilisation >= NEAR_LIMIT && !EVICTED.has(resource);
+export const isNearLimit = ({ resource, utilisation, unfit_batch }) => Boolean(unfit_batch) || (utilisation >= NEAR_LIMIT && !EVICTED.has(resource));
 
 /** @param {Holding} holding */
-export const isFull = (holding) => isNearLimit(holding) && holding.utilisation >= (holding.unit === "bytes" ? FULL_BYTES : 1);
+export function isFull(holding) {
+  if (holding.observed || !isNearLimit(holding)) return false;
+  return Boolean(holding.unfit_batch) || holding.utilisation >= (holding.unit === "bytes" ? FULL_BYTES : 1);
+}
 
 /**
  * Returns the highest used part of a limit on its rates or on what it holds.
@@ -95,8 +110,10 @@ export function worstState(tenant) {
   const { usage } = tenant;
   const holding = fullest(tenant);
   if (holding?.rejected_by) return { rank: 6, text: "Rejected", tone: "bad", cause: resourceName(holding) };
-  if (usage?.rejected) return { rank: 6, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
-  if (holding && isFull(holding) && tenant.config?.mode !== "observe") {
+  if (usage?.rejected && !isResolved(usage.rejected)) {
+    return { rank: 6, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
+  }
+  if (holding && isFull(holding)) {
     return { rank: 5, text: "Full", tone: "bad", cause: resourceName(holding) };
   }
   if (usage?.waiting && usage.waiting.share > usage.throttled_share) {
@@ -106,7 +123,7 @@ export function worstState(tenant) {
     return { rank: 4, text: `Throttled ${percent(usage.throttled_share)}`, tone: "warn", cause: throttleCause(usage) };
   }
   if (holding && isNearLimit(holding)) {
-    return { rank: 3, text: "Near limit", tone: "warn", cause: resourceName(holding) };
+    return { rank: 3, text: holding.utilisation > 1 ? "Over the limit" : "Near limit", tone: "warn", cause: resourceName(holding) };
   }
   const excess = usage ? usage.produce.observed_excess_rate + usage.fetch.observed_excess_rate : 0;
   if (excess > 0) return { rank: 2, text: `Observed ${rate(excess)} over`, tone: "info" };

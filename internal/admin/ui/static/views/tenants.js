@@ -51,7 +51,9 @@ const ruleColumns = [
 /** @param {TenantRow} tenant */
 function stateCell(tenant) {
   const { text, tone, cause } = worstState(tenant);
-  return [badge(text, tone), cause && small(cause)];
+  // The name of an error breaks only after an underscore.
+  const parts = cause?.split(/(?<=_)/).flatMap((part) => [part, h("wbr", {})]);
+  return [badge(text, tone), parts && h("small", { class: "cause" }, ...parts)];
 }
 
 /** @param {TenantRow} tenant */
