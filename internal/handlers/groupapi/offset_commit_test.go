@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
-	"kaasd/internal/handlers/groupapi"
 	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/storagetest"
 )
+
+// maxCommitWait must stay below the 30 s after which Java disconnects.
+const maxCommitWait = 25 * time.Second
 
 func TestCommitsInFlightShareAFlush(t *testing.T) {
 	WithSlowGroupLog(t, func(r *Fixture, _ *storagetest.FaultyLog) {
@@ -61,7 +63,7 @@ func TestStalledCommitFailsBeforeItsClientGivesUp(t *testing.T) {
 		log.Set(storagetest.Fault{Delay: time.Minute})
 		p := r.Connect(PlainListener)
 		var resp message.OffsetCommitResponse
-		WantDuration(r.T.(*testing.T), groupapi.MaxCommitWait, func() { p.Get(kafka.KeyOffsetCommit, 9, CommitOf("g", "", -1, 1), &resp) })
+		WantDuration(r.T.(*testing.T), maxCommitWait, func() { p.Get(kafka.KeyOffsetCommit, 9, CommitOf("g", "", -1, 1), &resp) })
 		if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
 			t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
 		}
@@ -106,7 +108,7 @@ func TestCommitFailsInTimeOnDiskThatWasFast(t *testing.T) {
 		p := r.Connect(PlainListener)
 		for range 2 { // the retry waits behind the first commit
 			var resp message.OffsetCommitResponse
-			WantDuration(t, groupapi.MaxCommitWait, func() { p.Get(kafka.KeyOffsetCommit, 9, CommitOf("g", "", -1, 2), &resp) })
+			WantDuration(t, maxCommitWait, func() { p.Get(kafka.KeyOffsetCommit, 9, CommitOf("g", "", -1, 2), &resp) })
 			if got := resp.Topics[0].Partitions[0].ErrorCode; got != kafka.CoordinatorNotAvailable {
 				t.Errorf("got %s, want COORDINATOR_NOT_AVAILABLE", got)
 			}

@@ -6,5 +6,6 @@
 // that only one package uses belongs in that package's tests.
 //
 // The tests are external and import this package with a dot. They reach the private names of
-// their own package through its export_test.go.
+// their own package through its export_test.go. With that file, go test compiles the package and
+// all that import it a second time, so add none for a single constant.
 package handlerstest

@@ -7,7 +7,6 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/codec/record"
 	. "kaasd/internal/handlers/handlerstest"
-	"kaasd/internal/handlers/produce"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/storagetest"
 	"kaasd/internal/storage/vfs"
@@ -43,11 +42,12 @@ func TestBatchesStayInOrderWhileLogLoads(t *testing.T) {
 }
 
 func TestRejectedBatchesAreBounded(t *testing.T) {
+	const maxRejectedBatches = 1024
 	WithRemote(t, storagetest.Fault{}, func(t *testing.T, r *Fixture, _ *FakeRemote) {
 		p := r.Connect(PlainListener)
-		for producer := range int64(produce.MaxRejectedBatches + 1) {
+		for producer := range int64(maxRejectedBatches + 1) {
 			p.Produce(12, "missing", kafka.TopicID{}, Sequenced(producer, 0))
-			if want := producer == produce.MaxRejectedBatches; p.Last.Close != want {
+			if want := producer == maxRejectedBatches; p.Last.Close != want {
 				t.Fatalf("producer %d: got close=%v, want %v", producer, p.Last.Close, want)
 			}
 		}

@@ -1,3 +1,0 @@
-package groupapi
-
-const MaxCommitWait = maxCommitWait

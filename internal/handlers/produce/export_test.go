@@ -1,3 +1,0 @@
-package produce
-
-const MaxRejectedBatches = maxRejectedBatches
