@@ -1,4 +1,5 @@
-// Package handover delivers a login as a new client file or on stdout.
+// Package handover gives a user name and its new password to the operator, in a client properties
+// file or on stdout. It can also write them for librdkafka, or as environment variables.
 //
 // A command calls Begin before it sets the password, so that no password is set that cannot be saved,
 // and Finish afterwards, so that a file with the final name always works. Nothing is overwritten.

@@ -1,4 +1,5 @@
-// Package tenantadmin manages stored tenants through the Kafka API, for kaasd tenant.
+// Package tenantadmin manages stored tenants through the Kafka API. It does the work of
+// "kaasd tenant", and other families of commands use it too.
 //
 // A tenant's keys change atomically, but its credentials, quotas, ACLs and data each have
 // an API of their own. Create and Delete therefore order their steps so that a second run
@@ -9,7 +10,8 @@
 //
 // # Create
 //
-//  1. Stop at an effect whose flag is missing, such as state that the new tenant would inherit.
+//  1. Stop if the change has an effect that the operator must allow with a flag, and has not. For
+//     example, the new tenant inherits existing state only with --adopt.
 //  2. Write the client file under a temporary name. No password is set that was not saved.
 //  3. Store the keys. No member can log in before its limits apply.
 //  4. Set the admin's password.

@@ -14,7 +14,8 @@
 //	quota_*                     admitting to quotas, and charging them
 //	login, sasl*, certificate   authentication
 //	authorize*, tenant_rights   ACLs, and what a tenant's members may do without them
-//	namespace, imports          what keeps a member inside its namespace
+//	namespace                   what keeps a member inside its namespace
+//	imports                     access to topics that a namespace imports from other tenants
 //	produce_*                   what a Produce request waits for before its handler appends
 //	leader, move                leader hints, and the wait for a partition that changes its broker
 //	membership, session_hold    keeping group members alive while their connection waits

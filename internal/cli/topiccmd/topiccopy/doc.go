@@ -4,7 +4,8 @@
 //  1. Plan changes nothing. It checks the groups, the configs and retention, and finds the place
 //     in the source at which each partition continues: by the records' contents (match.go), or
 //     by their offsets if those are kept (offsets.go).
-//  2. The target gets configs under which it rejects, restamps and deletes no record.
+//  2. The target topics get temporary configs, so that the broker accepts records of any age and
+//     of up to 100 MiB, keeps their timestamps, and neither expires nor compacts them.
 //  3. The remaining committed records are appended. Each batch must get the offset that follows
 //     the previous one, so each group's new position is known. A compacted source is read to its
 //     current end, because a record after the planned end can have replaced one before it.
