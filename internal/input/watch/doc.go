@@ -17,6 +17,9 @@
 // instances). After each poll and each burst of events it resolves the path again and
 // moves or renews the watches.
 //
+// On Linux, a Reloader does not load a file that a program on the same machine has changed
+// and not yet closed.
+//
 // No watch sees the replacement of a file that is itself a mount point. The Reloader warns
 // about such a Mount, and reports each reload as failed once its source was replaced.
 package watch
