@@ -28,7 +28,7 @@ func (n singleNode) openCoordinators(store *segment.Store) error {
 	o.LogOffsets = b.partitions.Offsets
 	b.createGroups(1, o)
 	b.producerIDs = txn.NewProducerIDs(b.metadata)
-	b.transactions = txn.NewShards(1, b.transactionOptions(b.localParticipants()), b.log)
+	b.transactions = txn.NewShards(1, b.transactionOptions(n.participants()), b.log)
 	b.groups.Hold(errNoSpaceToLoad)
 	b.transactions.Hold(errNoSpaceToLoad)
 	err := n.loadCoordinators(store)
@@ -38,6 +38,17 @@ func (n singleNode) openCoordinators(store *segment.Store) error {
 	b.log.Error("groups and transactions are unavailable until the disk has space for their recovery (free some, or delete a topic)",
 		zap.Error(err))
 	return nil
+}
+
+// participants reach the groups even while those are closed to clients. The recovery must finish the transactions that
+// have committed offsets.
+func (n singleNode) participants() local.Participants {
+	return local.Participants{Partitions: n.b.partitions, Groups: func(name string) local.Groups {
+		if loaded := n.b.groups.Loaded(); len(loaded) > 0 {
+			return loaded[0]
+		}
+		return n.b.groups.For(name)
+	}}
 }
 
 // loadCoordinators replays and repairs both logs, and only then lets clients use them.
@@ -57,9 +68,7 @@ func (n singleNode) loadCoordinators(store *segment.Store) error {
 	if err := b.transactions.Load(ctx, 0, txnLog); err != nil {
 		return &BadFile{err}
 	}
-	groups := b.groups.Loaded()[0]
-	participants := local.Participants{Partitions: b.partitions, Groups: func(string) local.Groups { return groups }}
-	if err := participants.Repair(ctx, store, b.transactions.Loaded()[0], b.log); err != nil {
+	if err := n.participants().Repair(ctx, store, b.transactions.Loaded()[0], b.log); err != nil {
 		return err
 	}
 	b.groups.Resume()
