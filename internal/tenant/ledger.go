@@ -24,9 +24,10 @@ type Ledger struct {
 	logLimiter limit.LogLimiter
 	pots       [NumResources]pot
 	unfair     atomic.Bool
-	cluster    atomic.Pointer[Cluster] // nil on a single node
-	holders    atomic.Int32            // tenants with any Holding; written under mu
-	storers    atomic.Int32            // tenants that hold Storage
+	cluster    atomic.Pointer[Cluster]  // nil on a single node
+	holders    atomic.Int32             // tenants with any Holding; written under mu
+	storers    atomic.Int32             // tenants that hold Storage
+	keepers    atomic.Pointer[[]keeper] // replaced, never modified
 
 	mu       sync.Mutex
 	policy   Policy
@@ -59,6 +60,8 @@ type account struct {
 	waits      turns.Waits
 	abandoned  [numWaitCauses]atomic.Int64
 	allowance  allowance
+	// The Storage of the Holdings that have left since UpdateKeptLimits last looked.
+	departedStorage atomic.Int64
 
 	lastRejected [NumResources]atomic.Pointer[rejectedGrowth]
 	// What a pool holds on other brokers, and a lower bound for its total. See Cluster.
@@ -222,6 +225,9 @@ func (l *Ledger) count(h *Holding, a *account, sign int) {
 		if n != 0 {
 			l.use(a, Resource(r), int64(sign)*n)
 		}
+	}
+	if sign < 0 {
+		a.departedStorage.Add(h.held[Storage])
 	}
 	if h.isStatus {
 		a.allowance.connections.Add(int64(sign))

@@ -90,8 +90,12 @@ func (l *Ledger) probe(a *account, ruled bool, r Resource, n, planned, plannedBy
 	if !budget.Overdraft.Allows(total+n, budget.Size) {
 		return reject(Full, total, budget.Size)
 	}
-	if ruled && l.isShared(a, r) && !budget.Overdraft.Allows(total+n+limit.FairReserve(used+n), budget.Size) {
-		fair := limit.FairMax(budget.Size - (total - used))
+	if !ruled || !l.isShared(a, r) {
+		return overLimit
+	}
+	kept, unused := l.kept(a, r)
+	if total += unused; used+n > kept && !budget.Overdraft.Allows(total+n+limit.FairReserve(used+n), budget.Size) {
+		fair := max(kept, limit.FairMax(budget.Size-(total-used)))
 		unfair := reject(Unfair, used, min(used+n-1, max(used, fair)))
 		unfair.excess = used + n - fair
 		return unfair
@@ -145,7 +149,8 @@ func (l *Ledger) fairPart(a *account, r Resource) (most int64, applies bool) {
 	if budget == nil || a.name.IsZero() || !l.isShared(a, r) {
 		return 0, false
 	}
-	return limit.FairMax(budget.Size - (l.Total(r) - a.used[r].Load())), true
+	kept, unused := l.kept(a, r)
+	return max(kept, limit.FairMax(budget.Size-(l.Total(r)+unused-a.used[r].Load()))), true
 }
 
 // wanted returns the growth of r that this broker has recently rejected, or 0.

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
 )
@@ -80,6 +81,30 @@ func TestFillingTheDiskHarmsNoOtherTenant(t *testing.T) {
 			f.expectBobUnharmed()
 		})
 	}
+}
+
+func TestRunawayDoesNotStopASteadyTenant(t *testing.T) {
+	t.Parallel()
+	const size = 40 << 20
+	disk := vfs.BoundedMemory(size)
+	f := startTwoTenants(t, 1, "", func(c *broker.Config) {
+		c.Storage.FS, c.Storage.Flush = disk, storage.FlushOS // a write-ahead log would fill so small a disk
+	})
+	steady := f.client(bob, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	write := func(bytes int) {
+		t.Helper()
+		for ; bytes > 0; bytes -= 100_000 {
+			if err := steady.ProduceSync(t.Context(), &kgo.Record{Topic: "bob", Value: make([]byte, 100_000)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	write(size / 2)
+	f.restart() // the limits are then kept from the start, however slow the machine is
+	steady = f.client(bob, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	expectEqual(t, "creation", f.dial(alice).tryCreate("big", 1).ErrorCode, kafka.NoError)
+	fillTopic(t, f.client(alice, kgo.ProducerBatchCompression(kgo.NoCompression())), 100_000)
+	write(size / 200)
 }
 
 func TestStorageLimitIsATotalAndProducersResume(t *testing.T) {
