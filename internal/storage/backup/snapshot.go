@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -77,9 +78,10 @@ func walkFiles(ctx context.Context, dir string, visit func(name string) error) e
 	if err != nil {
 		return err
 	}
+	foreign := segment.ForeignEntries(vfs.OS(), dir)
 	for _, name := range top {
 		names := []string{name}
-		if segment.IsPartitionDir(name) {
+		if segment.IsPartitionDir(name) && !slices.Contains(foreign, name) {
 			if names, err = partitionFiles(dir, name); err != nil {
 				return err
 			}

@@ -64,9 +64,10 @@ func verifyLogs(fsys vfs.FS, dir string, names []string, report func(Finding)) (
 	for _, m := range entries {
 		unseen[m.tp] = m
 	}
+	foreign := ForeignEntries(fsys, dir)
 	for _, name := range names {
 		var ok bool
-		if v.tp, ok = parsePartitionDir(name); !ok {
+		if v.tp, ok = parsePartitionDir(name); !ok || slices.Contains(foreign, name) {
 			continue
 		}
 		if err := v.partition(name, unseen[v.tp]); err != nil {
