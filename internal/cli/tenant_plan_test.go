@@ -54,6 +54,25 @@ func TestDivertingAConnectedProducerNeedsItsOwnFlag(t *testing.T) {
 		"warning: restart the redirected clients")
 }
 
+func TestApplyStopsForADisconnectedProducerAsTheBrokerDoes(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.addUser("legacy")
+	b.must("topic create invoices")
+	b.must("acl add --user legacy --operation write --topic *")
+	apply := func(users string) string {
+		return "tenant apply --adopt " + writeFile(t, "{version: 2, tenants: [{name: billing, namespace: true, users: ["+users+"]}]}")
+	}
+	for _, flag := range []string{" --dry-run", ""} {
+		b.wantError(apply("billing, legacy")+flag, exit.Failed, "invoices would change its meaning", "narrow those users' rules, or add --redirect")
+	}
+	b.must(apply("billing, legacy") + " --redirect")
+	b.must("topic create billing.invoices")
+	b.must("user remove legacy --yes")
+	b.must("acl add --user legacy --operation write --topic *")
+	b.want(apply("billing"), "for user legacy, .* will now change its meaning")
+}
+
 func TestDenyRuleStaysAsLongAsTheData(t *testing.T) {
 	t.Parallel()
 	b := startShared(t)
