@@ -176,20 +176,6 @@ tests:
               summary: The tenant file's change of web is pending (waiting)
               description: kaasd tenant list gives the details. The broker applies the change once the cause is gone.
               runbook: docs/alerts.md#kaasdtenantfilepending
-  - name: a former member, unless its login goes soon after
-    interval: 1m
-    input_series:
-      - {series: 'kaasd_tenants_file_former_members_with_access{instance="a"}', values: '1x10'}
-      - {series: 'kaasd_tenants_file_former_members_with_access{instance="b"}', values: '0x3 1 1 0x5'}
-    alert_rule_test:
-      - eval_time: 5m
-        alertname: KaasdFormerMemberHasAccess
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: A user who has left its namespace reaches other tenants' data
-              description: The log of a names the user and the rule. Remove one of them.
-              runbook: docs/alerts.md#kaasdformermemberhasaccess
   - name: expiring certificates and failed reloads
     interval: 1m
     input_series:

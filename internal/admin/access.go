@@ -20,6 +20,9 @@ import (
 type Access struct {
 	// LocalOnly rejects other machines and containers, because the endpoints show what ACLs hide.
 	LocalOnly bool
+	// MetricsOnly gives them only /metrics, because the other endpoints list the logins and their addresses.
+	// The host of a container is exempt.
+	MetricsOnly bool
 	// ContainerHost holds the source addresses of a container's published ports. It is empty outside one.
 	ContainerHost []netip.Addr
 	// Names are what the configuration calls this machine.
@@ -64,7 +67,10 @@ func (a Access) whyForbidden(r *http.Request) string {
 	case a.LocalOnly:
 		return "a broker with authorizer.class.name serves only its own machine or container " +
 			"(set http.config.file to a file with a password, or to an empty file to serve everyone)"
-	case !fromContainerHost:
+	case a.MetricsOnly && !fromContainerHost && !fromOwnAddress && r.URL.Path != "/metrics":
+		return "a broker with logins serves only /metrics and the probes to other machines and containers " +
+			"(set http.config.file to a file with a password, or to an empty file to serve everyone)"
+	case !fromContainerHost && (!a.MetricsOnly || r.URL.Path == "/metrics"):
 		return "" // scrapers use names that the broker cannot know
 	}
 	// A web page can point its own name at this machine (DNS rebinding), but cannot change the Host header.

@@ -15,11 +15,13 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/admin/webconfig"
+	"kaasd/internal/metric"
 )
 
 func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 	const own, gateway, other = "192.0.2.5", "192.0.2.1", "192.0.2.9"
 	const served, needsPassword, wrongHost = "", "to a file with a password", "use localhost or an IP address"
+	const onlyMetrics = "serves only /metrics"
 	machine, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -27,6 +29,7 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 	gateways := []netip.Addr{netip.MustParseAddr(gateway)}
 	open, closed := Access{Names: []string{"kafka.example"}}, Access{LocalOnly: true}
 	openContainer, closedContainer := Access{ContainerHost: gateways}, Access{LocalOnly: true, ContainerHost: gateways}
+	logins, loginsContainer := Access{MetricsOnly: true}, Access{MetricsOnly: true, ContainerHost: gateways}
 	for _, c := range []struct {
 		access           Access
 		peer, host, want string
@@ -47,6 +50,13 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 		{openContainer, gateway, "host.docker.internal:9404", served},
 		{openContainer, gateway, "pages.example:9404", wrongHost},
 		{openContainer, own, "pages.example:9404", wrongHost},
+		{logins, "127.0.0.1", "localhost:9404", served},
+		{logins, own, own + ":9404", served},
+		{logins, other, "kaasd:9404", onlyMetrics},
+		{loginsContainer, gateway, "localhost:9404", served},
+		{loginsContainer, own, "localhost:9404", served},
+		{loginsContainer, gateway, "pages.example:9404", wrongHost},
+		{loginsContainer, other, "kaasd:9404", onlyMetrics},
 		{closed, "127.0.0.1", "localhost:9404", served},
 		{closed, "127.0.0.1", "pages.example:9404", wrongHost},
 		{closed, own, own + ":9404", served},
@@ -58,7 +68,7 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 		{closedContainer, other, "kaasd:9404", needsPassword},
 	} {
 		core, logs := observer.New(zap.WarnLevel)
-		deps := Deps{Alive: func() error { return nil }, Checks: func() []Check { return nil }}
+		deps := Deps{Metrics: metric.NewRegistry(), Alive: func() error { return nil }, Checks: func() []Check { return nil }}
 		s := New(Options{Access: c.access}, deps, zap.New(core))
 		get := func(path string) *httptest.ResponseRecorder {
 			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(own), Port: 9404})
@@ -81,6 +91,12 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 			continue
 		}
 		for _, path := range []string{"/", "/metrics", "/v1/users", "/ui/", "/readyz?verbose"} {
+			if path == "/metrics" && c.want == onlyMetrics {
+				if w := get(path); w.Code != http.StatusOK {
+					t.Errorf("%+v: %s: got %d %s, want 200", c, path, w.Code, w.Body)
+				}
+				continue
+			}
 			if w := get(path); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), c.want) {
 				t.Errorf("%+v: %s: got %d %s, want 403", c, path, w.Code, w.Body)
 			}

@@ -1,15 +1,29 @@
 package auth
 
-import "kaasd/internal/kafka"
+import (
+	"cmp"
+	"net/netip"
+	"slices"
 
-// NewDefault returns the authorizer of a broker that has logins, but no authorizer.class.name.
-// It enforces ACLs as NewStandard does, and differs in what it does where none matches.
-func NewDefault(superUsers string, metadata func() Metadata) (*Standard, error) {
-	s, err := NewStandard(superUsers, false, metadata)
+	"kaasd/internal/kafka"
+)
+
+// DefaultSuperUsers is the default of super.users on a broker that has logins, but no authorizer.class.name.
+// No operator has chosen these names, so they count only with further proof; see Standard.IsSuper and
+// Standard.HasDefaultSuperUsers.
+const DefaultSuperUsers = "User:admin;User:ANONYMOUS"
+
+// NewDefault returns the authorizer of a broker that has logins, but no authorizer.class.name. Its topics, groups
+// and transactional IDs are open to everyone whom no DENY rule names. superUsers may be empty. containerHost has
+// the addresses from which the host of the broker's container connects.
+func NewDefault(superUsers string, containerHost []netip.Addr, metadata func() Metadata) (*Standard, error) {
+	s, err := NewStandard(cmp.Or(superUsers, DefaultSuperUsers), false, metadata)
 	if err != nil {
 		return nil, err
 	}
 	s.isDefault = true
+	s.defaultSupers = superUsers == ""
+	s.containerHost = containerHost
 	return s, nil
 }
 
@@ -25,35 +39,29 @@ func IsNamed(a Authorizer) bool {
 	return ok && !s.isDefault
 }
 
-// isOpenByDefault decides a request that no ACL matches. Only an ALLOW rule closes a resource, so
-// that a DENY rule for one user does not lock out the others.
-func isOpenByDefault(op kafka.Operation, r kafka.Resource, acls ...*Index) bool {
-	if isPrivileged(op, r) {
-		return false
+// HasDefaultSuperUsers reports whether DefaultSuperUsers applies.
+func (s *Standard) HasDefaultSuperUsers() bool { return s.defaultSupers }
+
+// NamesSuperUser reports whether p is in super.users, or in its default.
+func (s *Standard) NamesSuperUser(p kafka.Principal) bool { return s.super[p] }
+
+// IsSuper reports whether the caller bypasses all ACLs. By default, ANONYMOUS does so only without a login, and
+// only from the broker's own machine. Otherwise every container that reaches a PLAINTEXT listener would.
+func (s *Standard) IsSuper(caller Caller) bool {
+	if s.defaultSupers && caller.Principal == kafka.Anonymous {
+		isLocal := caller.Addr.IsLoopback() || slices.Contains(s.containerHost, caller.Addr)
+		return isLocal && !caller.LoggedIn
 	}
-	for _, x := range acls {
-		if x.hasAllowFor(r) {
-			return false
-		}
-	}
-	return true
+	return s.super[caller.Principal]
 }
 
-// isPrivileged reports whether op on r leads to the limits, passwords or rights of other users.
-// Create on the cluster would override the ACLs of every topic. Create on the topic stays open.
-func isPrivileged(op kafka.Operation, r kafka.Resource) bool {
+// IsPrivileged reports whether op on r leads to the limits, passwords or rights of other users. Even without
+// a named authorizer, that needs an ACL. Create on the cluster would override a DENY rule on a topic.
+func IsPrivileged(op kafka.Operation, r kafka.Resource) bool {
 	if r.Type == kafka.ResourceCluster {
 		return op == kafka.OpAlter || op == kafka.OpAlterConfigs || op == kafka.OpClusterAction || op == kafka.OpCreate
 	}
 	return r.Type == kafka.ResourceUser || r.Type == kafka.ResourceDelegationToken
-}
-
-func (x *Index) hasAllowFor(r kafka.Resource) (found bool) {
-	visitMatches(x.orEmpty().all, r, func(match *rule) bool {
-		found = match.Permission == kafka.PermissionAllow
-		return !found
-	})
-	return found
 }
 
 // IsAnonymousAdmin reports whether a client without a login, on the broker's host, may change quotas and ACLs.

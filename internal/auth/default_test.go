@@ -20,8 +20,9 @@ func TestDefaultAuthorizer(t *testing.T) {
 		acl(kafka.PermissionAllow, "bob", kafka.OpRead, granted),
 		acl(kafka.PermissionDeny, "alice", kafka.OpWrite, denied),
 		acl(kafka.PermissionAllow, "scheduler", kafka.OpCreateTokens, bobsTokens),
+		acl(kafka.PermissionAllow, "deploy", kafka.OpAlterConfigs, kafka.Cluster),
 	})}
-	s, err := NewDefault("User:admin", func() Metadata { return m })
+	s, err := NewDefault("User:admin", nil, func() Metadata { return m })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,9 +47,9 @@ func TestDefaultAuthorizer(t *testing.T) {
 		{"alice", kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceDelegationToken, Name: "id"}, false},
 		{"scheduler", kafka.OpCreateTokens, bobsTokens, true},
 		{"bob", kafka.OpRead, granted, true},
-		{"alice", kafka.OpRead, granted, false},
+		{"alice", kafka.OpRead, granted, true},
 		{"bob", kafka.OpRead, inFile, true},
-		{"alice", kafka.OpRead, inFile, false},
+		{"alice", kafka.OpRead, inFile, true},
 		{"alice", kafka.OpWrite, denied, false},
 		{"alice", kafka.OpRead, denied, true},
 		{"bob", kafka.OpWrite, denied, true},

@@ -45,16 +45,18 @@
 //	the resource has any other ACL                 denied
 //	the resource has no ACL                        allow.everyone.if.no.acl.found
 //
-// A broker with logins but no named authorizer has the first four rows, and then these:
+// A broker with logins but no named authorizer has the first three rows, and then these:
 //
-//	a member of a tenant with access=acl           denied
 //	a change of the cluster; a user or a token     denied
-//	the resource has an ALLOW rule for others      denied
 //	anything else                                  allowed
+//
+// It takes no ALLOW rule on a topic, group or transactional ID (kafka.ACL.NeedsAuthorizer). So in both tables,
+// removing an ALLOW rule opens nothing, and adding one stops nobody. Only allow.everyone.if.no.acl.found breaks that.
 //
 // The ACLs of a resource are those for its name, for "*" and for each prefix of its
 // name. Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and allowing
 // ALTER_CONFIGS implies DESCRIBE_CONFIGS. A DENY implies nothing. Hosts are compared as
 // IP addresses or CIDR ranges, not as text. On the names of a namespace, an ALLOW for User:*
-// covers only its members.
+// covers only its members, and so does one of the credentials file that is wider than the prefix. A member's DENY
+// in that file matches both the full name and the one that the member sees.
 package auth

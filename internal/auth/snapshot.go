@@ -12,7 +12,8 @@ import (
 
 // At returns an authorizer that always decides by m, and by the current ACLs of the file.
 func (s *Standard) At(m Metadata) *Standard {
-	fixed := &Standard{super: s.super, allowIfNoACL: s.allowIfNoACL, isDefault: s.isDefault, metadata: func() Metadata { return m }}
+	fixed := &Standard{super: s.super, allowIfNoACL: s.allowIfNoACL, metadata: func() Metadata { return m }}
+	fixed.isDefault, fixed.defaultSupers, fixed.containerHost = s.isDefault, s.defaultSupers, s.containerHost
 	fixed.UseFile(s.File())
 	return fixed
 }
@@ -28,7 +29,7 @@ type Class struct {
 // ClassOf returns the class of a caller.
 func (s *Standard) ClassOf(caller Caller) Class {
 	m, p := s.metadata(), caller.Principal
-	c := Class{addr: caller.Addr, tenant: TenantOf(m, p), super: s.super[p]}
+	c := Class{addr: caller.Addr, tenant: TenantOf(m, p), super: s.IsSuper(caller)}
 	c.full = c.tenant != nil && hasFullAccess(c.tenant, caller, kafka.ResourceTopic)
 	if len(m.ACLIndex().orEmpty().rulesOf(p))+len(s.File().orEmpty().rulesOf(p)) > 0 {
 		c.principal = p

@@ -27,7 +27,8 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	if cfg.Cluster.Enabled() {
 		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
-	err := errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(),
+	err := errors.Join(checkDataDir(cfg), checkAuthorizerBeforeStart(&cfg), clusterErr, b.openCredentials(),
+		b.openCertificates(), b.openOAuth(),
 		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
 	if err == nil {
 		b.checkStorageLimits()

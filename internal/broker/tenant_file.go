@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"kaasd/internal/metadata"
-	"kaasd/internal/metric"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/tenantplan"
@@ -18,11 +17,6 @@ func (b *Broker) openTenantFile() error {
 	}
 	source, err := tenantfile.Open(tenantfile.Options{
 		Path: b.cfg.TenantsFile, SuperUsers: b.superUsers(), HasAuthorizer: b.cfg.Access.Enabled, MemoryLimit: b.cfg.MemoryLimit,
-		Loaded: func(declared *stored.Set) {
-			if b.credentials != nil { // CheckFiles goes on after an invalid credentials file
-				b.warnAboutWideACLs(b.credentials.Snapshot().ACLs, declared)
-			}
-		},
 	}, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
@@ -41,9 +35,6 @@ func (b *Broker) startTenantFile(ctx context.Context) {
 	if b.tenantApplier == nil {
 		return
 	}
-	metric.With(b.reg).GaugeFunc("kaasd_tenants_file_former_members_with_access",
-		"Users whom the tenant file has taken out of a namespace, and who therefore reach other tenants' data.",
-		func() float64 { return float64(len(b.handlers.Configs.Tenants.FormerMembersWithAccess())) })
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
 		if old.Tenants() != next.Tenants() {
 			b.tenantApplier.TenantsChanged()

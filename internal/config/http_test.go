@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-func TestOnlyANamedAuthorizerClosesTheHTTPPort(t *testing.T) {
+func TestLoginsAndAnAuthorizerCloseTheHTTPPort(t *testing.T) {
 	const exposed, named = "--http-listen=:9404", "--authorizer-class-name=acl"
 	for _, c := range []struct {
 		input               []string
 		localOnly, warns403 bool
 	}{
 		{[]string{exposed}, false, false},
-		{[]string{exposed, "--listeners=SASL_PLAINTEXT://:9092"}, false, false},
+		{[]string{exposed, "--listeners=SASL_PLAINTEXT://:9092"}, false, true},
 		{[]string{exposed, named}, true, true},
 		{[]string{exposed, named, "--http-config-file=web.yml"}, true, false},
 		{[]string{named}, true, false},

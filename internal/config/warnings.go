@@ -29,7 +29,10 @@ func (c *Config) Warn(log *zap.Logger) {
 		}
 	}
 	c.WarnAboutUsers(log, users)
-	for _, text := range c.lockouts(users) {
+	if text := c.NoAdministrator(users, nil); text != "" {
+		log.Warn(text)
+	}
+	for _, text := range c.certificateLockouts(users) {
 		log.Warn(text)
 	}
 }
@@ -56,7 +59,10 @@ func (c *Config) accessWarnings() []string {
 	case c.CredentialsFile == "" && !c.hasStaticUsers() && !c.anyListener(c.usesOAuth):
 		all = append(all, "no credentials file: only SCRAM users created through the Kafka API can authenticate (set credentials.file)")
 	}
-	return append(all, c.anonymousAdminWarnings()...)
+	if !c.Access.Enabled && !c.HasLogins() {
+		all = append(all, "no authorizer: clients can change quotas, including their own (set authorizer.class.name=acl)")
+	}
+	return all
 }
 
 func (c *Config) hasStaticUsers() bool {

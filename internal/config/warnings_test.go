@@ -32,6 +32,7 @@ func TestAuthenticationWarnings(t *testing.T) {
 
 		sasl + " --credentials-file=users KAFKA_LISTENER_NAME_SASL_SSL_SASL_ENABLED_MECHANISMS=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512": {"set ssl.client.auth"},
 	} {
-		wantWarnings(t, append(strings.Fields(flags), users, `empty> {"users":[]}`, "KAASD_AUTHORIZER_CLASS_NAME=acl"), want...)
+		wantWarnings(t, append(strings.Fields(flags), users, `empty> {"users":[]}`, "KAASD_AUTHORIZER_CLASS_NAME=acl",
+			"KAASD_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true"), want...)
 	}
 }

@@ -48,6 +48,11 @@ func CheckACLs(value json.RawMessage) error {
 	return nil
 }
 
+// ACLsNeedAuthorizer reports whether a value that has passed CheckACLs has a rule that needs a named authorizer.
+func ACLsNeedAuthorizer(value json.RawMessage) bool {
+	return len(value) > 0 && slices.ContainsFunc(newReader(value, 0).acls(), kafka.ACL.NeedsAuthorizer)
+}
+
 // acls reads a list of rules, and returns their ACLs without a principal.
 func (r *reader) acls() (acls []kafka.ACL) {
 	r.array("acls", func(field string) { acls = append(acls, r.aclRule(field)...) })

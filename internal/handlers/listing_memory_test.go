@@ -79,6 +79,11 @@ func TestListingsOfUsersReserveMemoryFirst(t *testing.T) {
 	filter := &message.DescribeAclsRequest{ResourceTypeFilter: anyValue, PatternTypeFilter: anyValue, Operation: anyValue, PermissionType: anyValue}
 	expectWait(p, kafka.KeyDescribeAcls, 3, filter)
 
+	deletion := message.DeleteAclsFilter{ResourceTypeFilter: anyValue, PatternTypeFilter: anyValue, Operation: anyValue, PermissionType: anyValue}
+	expectWait(p, kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{deletion}})
+	deletion.PrincipalFilter = new("User:u2")
+	expectNoWait(p, kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{deletion}})
+
 	filter.PrincipalFilter = new("User:u1")
 	expectNoWait(p, kafka.KeyDescribeAcls, 3, filter)
 	expectNoWait(p, kafka.KeyDescribeClientQuotas, 1, &message.DescribeClientQuotasRequest{

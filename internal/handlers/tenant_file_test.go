@@ -197,25 +197,6 @@ func TestTenantFileDecisions(t *testing.T) {
 			want admins=
 			set @a.admins=kim
 			want admins=kim`,
-		"a former member is reported while it has access": `
-			file users: [a, kim, lee, max]
-			user kim Read literal *
-			user lee All prefix a.
-			user max Read prefix hr.
-			file users: [a]
-			former kim max
-			user kim Read prefix a.
-			former max
-			file users: [a, max], imports: [hr.pay, hr.v2]
-			former`,
-		"a rule for all users counts until the login is gone": `
-			public hr.pay
-			file users: [a, kim]
-			user kim Read prefix a.
-			file users: [a]
-			former kim
-			user kim
-			former`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := startFileBroker(t, "invoices hr.pay hr.v2", "name: hr")
@@ -263,10 +244,6 @@ func (b *fileBroker) step(t *testing.T, line string) {
 	case "pending":
 		if p := b.pending("a"); !regexp.MustCompile(rest).MatchString(string(p.Cause) + " " + p.Reason) {
 			t.Fatalf("got %s: %v, want %s", p.Cause, p, rest)
-		}
-	case "former":
-		if got := strings.Join(b.Configs.Tenants.FormerMembersWithAccess(), " "); got != rest {
-			t.Fatalf("got %q, want %s", got, line)
 		}
 	default:
 		t.Fatalf("unknown step %s", line)

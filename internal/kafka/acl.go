@@ -94,6 +94,13 @@ func (a ACL) String() string {
 	return fmt.Sprintf("%s %s from %s to %s %s:%s %s", a.Permission, a.Principal, a.Host, a.Operation, a.Type, a.Name, a.Pattern)
 }
 
+// NeedsAuthorizer reports whether a is an ALLOW rule on a topic, group or transactional ID. Without
+// authorizer.class.name those are open, so such a rule would look like a restriction and be none.
+func (a ACL) NeedsAuthorizer() bool {
+	isData := a.Type == ResourceTopic || a.Type == ResourceGroup || a.Type == ResourceTransactionalID
+	return isData && a.Permission == PermissionAllow
+}
+
 // Words formats the ACL as commands print it.
 func (a ACL) Words() string {
 	return fmt.Sprintf("%s %s from %s to %s %s %s (%s)",

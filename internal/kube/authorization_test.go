@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"kaasd/internal/credstore"
 )
 
 const (
@@ -63,6 +65,9 @@ func TestUnenforcedACLsGrantNoLoginAndRevokeNone(t *testing.T) {
 			}
 		}
 		synced := c.file["synced"]
+		if credstore.ACLsNeedAuthorizer(synced.ACLs) {
+			t.Errorf("%.50s: got the ACLs %s, for which a broker without an authorizer would reject the file", test.authorization, synced.ACLs)
+		}
 		if c.file["new"] != nil || c.file["external"].Scram != nil || synced.Quotas.Produce != 7 || bytes.Equal(synced.Scram.Salt, salt) {
 			t.Errorf("%.50s: want a login only for the synced user, with its new password and quota, got %s", test.authorization, c.file.encode())
 		}

@@ -81,7 +81,8 @@ func (p *planner) apply(next *plan, o *outcome, secrets map[string]*secret) {
 	if e == nil {
 		return
 	}
-	if u.spec.authorization.err != nil {
+	// Brokers without a named authorizer would reject the whole file for one ALLOW rule.
+	if u.spec.authorization.err != nil || !p.authorizer && credstore.ACLsNeedAuthorizer(e.ACLs) {
 		e = e.withACLsOf(o.previous)
 	}
 	o.problem = aclProblem

@@ -33,10 +33,9 @@ type Broker interface {
 
 // Service validates, logs and describes the changes of stored tenants. It is safe for concurrent use.
 type Service struct {
-	metadata  *metadata.Store
-	broker    Broker
-	audit     *zap.Logger
-	exposures exposures
+	metadata *metadata.Store
+	broker   Broker
+	audit    *zap.Logger
 }
 
 // New returns a Service that writes its audit log to audit.

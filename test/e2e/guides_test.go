@@ -45,9 +45,11 @@ const (
 		`kafka-producer-perf-test.sh() { "${configCommand[@]/%ConfigCommand/ProducerPerformance}" "$@"; }` + "\n"
 )
 
-// existingBroker runs a broker without an authorizer. Its present client must work after each
-// later command. At the end, the team must work too, and that client must not reach its topic.
+// existingBroker runs a broker without an authorizer. After each later command, its present client must work,
+// and another login must not be able to change a quota. At the end, the team must work too, and that client
+// must not reach its topic.
 const existingBroker = `kaasd user add admin --generate --file credentials.json --client-format java --client-address SASL_PLAINTEXT://localhost:9093
+kaasd user add billing --generate --file credentials.json --client-format java --client-address SASL_PLAINTEXT://localhost:9093
 echo '{version: 2, tenants: [{name: shop, namespace: true}]}' >tenants.yaml
 cat >kaasd.yaml <<EOF
 data.dir: data
@@ -59,6 +61,7 @@ kaasd() {
   plain_kaasd "$@"
   echo present client | kcat -b localhost:9092 -P -t orders -p 0 -X enable.idempotence=true -X message.timeout.ms=60000
   "$BINARY" topic consume orders --group billing --bootstrap-server localhost:9092 | grep -c 'present client' | sed 's/^/records: /'
+  if "$BINARY" quota set --user billing produce=1GiB --command-config billing.properties; then exit 1; fi
   if [ "$1" = user ]; then
     "$BINARY" topic create orders --command-config shop.properties
     "$BINARY" topic list --command-config admin.properties
@@ -97,6 +100,12 @@ func TestGuides(t *testing.T) {
 	longRun := regexp.MustCompile(`--duration 1[25]s`)
 	// TestResticBackupOutlivesTheDisk and the package docker run these blocks.
 	elsewhere := regexp.MustCompile(`\b(restic|rclone|sudo) |/mnt/backups`)
+	shellOf := func(page string) (script string) {
+		for _, block := range blocks.FindAllStringSubmatch(readGuide(t, page), -1) {
+			script += block[2]
+		}
+		return script
+	}
 	for _, guide := range []struct {
 		page, setup string // "page#Heading" selects one section
 		want        []string
@@ -131,8 +140,11 @@ func TestGuides(t *testing.T) {
 		{"tenants#Give a team its own Kafka", shared + webAndAds, []string{
 			`(?m)^click$`, `ads\.events`, `web\.events`, `imported by tenant ads`,
 		}},
-		{"tenants#Add tenants to an existing broker", existingBroker, []string{
-			`(?s)(records: 1\n.*){5}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
+		{"security#Name the authorizer", existingBroker, []string{
+			`(?s)(records: 1\n.*CLUSTER_AUTHORIZATION_FAILED.*){6}`,
+		}},
+		{"tenants#Add tenants to an existing broker", existingBroker + shellOf("security#Name the authorizer"), []string{
+			`(?s)(records: 1\n.*){9}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
 		}},
 		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{
@@ -153,7 +165,11 @@ func TestGuides(t *testing.T) {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()
 			script := guide.setup
-			for _, block := range blocks.FindAllStringSubmatch(readGuide(t, guide.page), -1) {
+			text := readGuide(t, guide.page)
+			if guide.page == "security" { // that section begins with a broker of its own
+				text = strings.Replace(text, readGuide(t, "security#Name the authorizer"), "", 1)
+			}
+			for _, block := range blocks.FindAllStringSubmatch(text, -1) {
 				isShell := block[1] != "yaml" && block[1] != "text"
 				isRealTool := strings.HasPrefix(block[2], "kafka-") && strings.Contains(guide.setup, realKafkaTools)
 				canRun := isRealTool || command.MatchString(block[2])

@@ -95,6 +95,29 @@ func TestDeleteACLsLimitsMatches(t *testing.T) {
 	}
 }
 
+func TestDeleteACLsLimitsComparisons(t *testing.T) {
+	c := NewFixture(t, WithACLs).ConnectAs("admin")
+	const acls, filters = 1000, 5001
+	CreateACLs(c, Many(acls, func(i int) message.CreateAclsCreation {
+		return Rule(fmt.Sprint("User:u", i), kafka.OpRead, kafka.ResourceTopic, "t")
+	})...)
+	remove := func(byPrincipal bool) kafka.Code {
+		return c.Send(kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: Many(filters, func(i int) message.DeleteAclsFilter {
+			f := message.DeleteAclsFilter{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1, HostFilter: new("192.0.2.1")}
+			if byPrincipal {
+				f.PrincipalFilter = new(fmt.Sprint("User:u", i))
+			}
+			return f
+		})}).Message.(*message.DeleteAclsResponse).FilterResults[0].ErrorCode
+	}
+	if code := remove(false); code != kafka.InvalidRequest {
+		t.Errorf("by host: got %v, want INVALID_REQUEST", code)
+	}
+	if code := remove(true); code != kafka.NoError {
+		t.Errorf("by host and principal: got %v, want no error", code)
+	}
+}
+
 func TestBadACLs(t *testing.T) {
 	c := NewFixture(t, WithACLs).ConnectAs("admin")
 	number := func(f func(*message.CreateAclsCreation)) message.CreateAclsCreation {

@@ -15,6 +15,7 @@ type Login struct {
 	static    bool          // the credential is from the broker configuration and cannot be revoked
 	at        time.Time     // when SASL completed
 	lifetime  time.Duration // of the SASL session; 0 means unlimited
+	identity  *certIdentity // nil unless a certificate was used
 	Token     *auth.Token   // nil unless a bearer or delegation token was used
 
 	Scram *kafka.ScramCredential // nil unless a SCRAM password was used
@@ -51,7 +52,8 @@ func (s *Session) Principal() kafka.Principal {
 
 // Caller identifies the client to the authorizer.
 func (s *Session) Caller() auth.Caller {
-	return auth.Caller{Principal: s.Principal(), Addr: s.addr, Delegated: s.login.Load().DelegationTokenID() != ""}
+	l := s.login.Load()
+	return auth.Caller{Principal: s.Principal(), Addr: s.addr, LoggedIn: l != nil, Delegated: l.DelegationTokenID() != ""}
 }
 
 // LoggedIn returns the SASL user of a session, so that the sessions of revoked users can

@@ -30,6 +30,8 @@ type Options struct {
 	CertificateNames *auth.MappingRules
 	// CertificateMatch is one of CertificateMatches (tls.client.match). Empty means MatchSubject.
 	CertificateMatch string
+	// AuthorizerRemedy tells the sender of an ALLOW rule which settings a broker without a named authorizer lacks.
+	AuthorizerRemedy string
 	// EntryRequiredFor lists the ExternalLogins whose user must be in the credentials
 	// file (credentials.required.for).
 	EntryRequiredFor []string

@@ -49,15 +49,3 @@ func (s *Set) WhyVoid(a kafka.ACL) string {
 	}
 	return fmt.Sprintf("%s (what it calls %q has the full name %q)", why, a.Name, full.Name)
 }
-
-// WhyTooWide explains an ALLOW rule that covers its user's whole namespace and more. For any other
-// ACL it returns "".
-func (s *Set) WhyTooWide(a kafka.ACL) string {
-	user, isUser := strings.CutPrefix(a.Principal, kafka.PrincipalUser+":")
-	t := s.OfUser(user)
-	if !isUser || t.Namespace() == nil || a.Permission != kafka.PermissionAllow || t.Names.Voids(a) || t.Owns(a.Name) {
-		return ""
-	}
-	return fmt.Sprintf("%s of tenant %s has a rule on the %s %s (give it the name %s and the patternType prefix instead)",
-		user, t.Name, strings.ToLower(a.Type.String()), a.Name, t.Prefix)
-}
