@@ -115,6 +115,7 @@ func TestTenantFileDecisions(t *testing.T) {
 		"a diverted producer stays outside, and keeps no member in": `
 			file users: [a, kim]
 			user new All literal *
+			public hr.pay
 			file users: [a, new]
 			pending ^diversion .*user new can reach the data of tenant hr;
 			want users=a
@@ -125,8 +126,7 @@ func TestTenantFileDecisions(t *testing.T) {
 			topic a.t
 			user kim All literal *
 			restart users: [a], produce: 1
-			want users=a produce=1
-			former kim`,
+			want users=a produce=1`,
 		"a diverted producer does not move, not even halfway": `
 			file users: [a, kim, lee]
 			topic a.t

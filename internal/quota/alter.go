@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -25,6 +26,11 @@ type Result struct {
 	Components []model.Component
 	Err        *kafka.Error
 	Old, New   model.Limits // effective quotas before and after; nil if rejected
+
+	// Mistake is set if the change gives a quota to a name that probably matches no client.
+	Mistake string
+	// KeptByFile names the file whose quotas still apply, although the change has asked to remove them.
+	KeptByFile string
 }
 
 // maxChanges is the number of values that one request may change, as in Kafka.
@@ -96,9 +102,26 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 	for i := range changes {
 		if c := &changes[i]; c.result.Err == nil {
 			c.result.Err = e.model.CheckOps(c.entity, c.ops)
+			e.checkNames(c)
 		}
 	}
 	return changes
+}
+
+// checkNames looks for a mistaken name in a change that sets a value. The user model rejects it. The kafka model
+// accepts it, as Kafka does. Both can remove the quotas of such a name.
+func (e *Enforcer) checkNames(c *change) {
+	if c.result.Err != nil || !slices.ContainsFunc(c.ops, func(op model.Op) bool { return !op.Remove }) {
+		return
+	}
+	for _, part := range c.result.Components {
+		if part.Name != nil {
+			c.result.Mistake = cmp.Or(c.result.Mistake, kafka.QuotaNameMistake(part.Type, *part.Name))
+		}
+	}
+	if c.result.Mistake != "" && e.model.OverridesAllKeys {
+		c.reject(kafka.Errorf(kafka.InvalidRequest, "a quota for %.300s would limit nobody: %s", c.entity, c.result.Mistake))
+	}
 }
 
 // commitChanges plans validated changes, commits them unless validateOnly is set, and
@@ -195,6 +218,10 @@ func (e *Enforcer) merge(c *change, base model.Limits) {
 		}
 	}
 	c.result.New = m.Combine(c.next, base)
+	// An override without values does not exist, so the file's quotas return at once.
+	if len(c.stored) == 0 && len(c.next) == 0 && c.touched > 0 && len(base) > 0 {
+		c.result.KeptByFile = e.baseFile(c.entity, slices.Min(slices.Collect(maps.Keys(base))))
+	}
 }
 
 // LiftedQuota is a user's quota in a file that an override hides and does not replace.

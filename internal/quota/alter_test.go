@@ -345,7 +345,10 @@ func testConcurrentAlter(t *testing.T, e *Enforcer) {
 func TestNamesAreByteExact(t *testing.T) { inBothModels(t, testNamesAreByteExact) }
 
 func testNamesAreByteExact(t *testing.T, e *Enforcer) {
-	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>", "ANONYMOUS", "\xff\xfe", "A", "a"}
+	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "ANONYMOUS", "\xff\xfe", "A", "a"}
+	if !e.HasLocalOverrides() { // the user model refuses these
+		names = append(names, "*", "<default>")
+	}
 	for i, name := range names {
 		alter(e, user(name), set("producer_byte_rate", float64(i+1)))
 	}

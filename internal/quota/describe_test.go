@@ -10,9 +10,8 @@ import (
 
 func TestDescribe(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{"b": {"producer_byte_rate": 2}})
+	e.SetBase(map[string]model.Limits{"b": {"producer_byte_rate": 2}, "<default>": {"producer_byte_rate": 3}})
 	alter(e, user("a"), set("producer_byte_rate", 1))
-	alter(e, user("<default>"), set("producer_byte_rate", 3))
 	const all = `user "<default>": producer_byte_rate=3; user "a": producer_byte_rate=1; user "b": producer_byte_rate=2`
 	text := func(s string) *string { return &s }
 	for _, c := range []struct {

@@ -258,7 +258,11 @@ func TestQuotaNamesRoundTrip(t *testing.T) {
 
 func testQuotaNamesRoundTrip(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
-	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>", "../x", "a\x00b", " ", strings.Repeat("n", 4096)}
+	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "../x", "a\x00b", " ", strings.Repeat("n", 4096)}
+	c := config.Default()
+	if model(&c); c.Quota.Model == "kafka" { // the user model refuses these; see TestChangeWithoutEffectIsRefusedOrLogged
+		names = append(names, "*", "<default>")
+	}
 	want := userQuotas{}
 	for i, name := range names {
 		p.alter(name, set(kafka.ProducerByteRate, float64(i+1)))

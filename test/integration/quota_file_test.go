@@ -102,7 +102,7 @@ func testReloadLogsQuotaCounts(t *testing.T, model func(*broker.Config)) {
 
 func TestUnusualUsernamesHaveSeparateBuckets(t *testing.T) {
 	t.Parallel()
-	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>"}
+	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "CN=*.example"}
 	file := `{"users":[`
 	for i, name := range names {
 		if i > 0 {

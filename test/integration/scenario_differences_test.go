@@ -60,7 +60,6 @@ var userModelScenarios = []string{
 	"alter-malformed-null-key",
 	"alter-malformed-null-type",
 	"alter-malformed-trailing",
-	"alter-names-special",
 	"alter-no-ops",
 	"alter-set-same-value",
 	"alter-unknown-type",

@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/metadata"
 )
 
-func TestMembersTokensEndWithItsLastCredential(t *testing.T) {
+func TestTokensEndWithTheirOwnersLastCredential(t *testing.T) {
 	r := WithShopAndBank(t, func(s *Setup) {
 		s.Credentials = `{"users":[{"username":"shop.file","authType":"tls","tlsCN":"x"}]}`
 	})
@@ -28,13 +28,15 @@ func TestMembersTokensEndWithItsLastCredential(t *testing.T) {
 		slices.Sort(names)
 		return names
 	}
-	AlterScram(operator, ScramOps("-bob:1", "-shop.file:1"))
+	AlterScram(operator, ScramOps("-shop.file:1"))
 	AlterScram(admin, ScramOps("-shop.a:1", "shop.a:2"))
 	AlterScram(admin, ScramOps("shop.a:1"))
 	AlterScram(admin, ScramOps("-shop.a:2"))
 	WantList(t, "while the members can log in", owners(), all...)
 	AlterScram(admin, ScramOps("-shop.a:1"))
-	WantList(t, "after the removal", owners(), "bob", "shop.b", "shop.file")
+	WantList(t, "after a member's removal", owners(), "bob", "shop.b", "shop.file")
+	AlterScram(operator, ScramOps("-bob:1"))
+	WantList(t, "after another user's removal", owners(), "shop.b", "shop.file")
 }
 
 func TestTokenNeedsALoginThatIsValidAtItsCommit(t *testing.T) {

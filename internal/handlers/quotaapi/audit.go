@@ -30,15 +30,30 @@ func auditQuota(c *request.Call, r quota.Result, validateOnly bool) {
 		c.Broker.Audit.Info("quota change validated, not applied", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	default:
 		c.Broker.Audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
-		for _, q := range c.Broker.Quotas.Lifted(r) {
-			c.Broker.Log.Warn("the user has no limit of this kind, because the override hides the file's quota", append(fields,
-				zap.String("key", q.Key), zap.Float64("hidden", q.Value), zap.String("source", q.File),
-				zap.String("to_restore", "kaasd quota unset --user "+textfile.ShellQuote(q.User)+" --all"))...)
-		}
+		warnOfSurprises(c, r, fields)
 		if c.Broker.Clustered() && c.Broker.Quotas.HasLocalOverrides() {
 			c.Broker.Audit.Warn("the quota change holds on this broker only, until it restarts "+
 				"(kaasd quota set sends it to each broker; quota.model=kafka stores it for all)", fields...)
 		}
+	}
+}
+
+// warnOfSurprises logs where an applied change does less or more than it asks. The response cannot say so.
+func warnOfSurprises(c *request.Call, r quota.Result, fields []zap.Field) {
+	warn := func(text string, more ...zap.Field) { c.Broker.Log.Warn(text, slices.Concat(fields, more)...) }
+	if r.Mistake != "" {
+		warn("the quota probably limits nobody", zap.String("reason", r.Mistake))
+	}
+	if r.KeptByFile != "" {
+		warn("the quota still applies, because it comes from the " + r.KeptByFile + ": change it there")
+	}
+	if c.Broker.Quotas.HasLocalOverrides() && r.New[kafka.RequestPercentage] != r.Old[kafka.RequestPercentage] && r.New[kafka.RequestPercentage] > 0 {
+		warn("the request quota is stored, but not enforced; set quota.model=kafka to enforce it")
+	}
+	for _, q := range c.Broker.Quotas.Lifted(r) {
+		warn("the user has no limit of this kind, because the override hides the file's quota",
+			zap.String("key", q.Key), zap.Float64("hidden", q.Value), zap.String("source", q.File),
+			zap.String("to_restore", "kaasd quota unset --user "+textfile.ShellQuote(q.User)+" --all"))
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // Merge groups entries by entity. It leaves out entries with an entity type or
-// key that kaasd does not know and reports each in unknown. Different values
-// for the same limit are an error.
+// key that kaasd does not know, or with a name that matches no client, and
+// reports each in unknown. Different values for the same limit are an error.
 func Merge(entries []Entry) (quotas []clientquota.Quota, unknown []error, err error) {
 	byEntity := map[string]clientquota.Values{}
 	var conflicts []error
@@ -40,6 +40,9 @@ func (e Entry) checkKnown() error {
 		if !slices.Contains(clientquota.EntityTypes, c.Type) {
 			return fmt.Errorf("%s: %s: unknown entity type %s", e.Source, e.Entity, c.Type)
 		}
+	}
+	if err := e.Entity.CheckNames(); err != nil {
+		return fmt.Errorf("%s: %w", e.Source, err)
 	}
 	if k, ok := clientquota.Lookup(e.Key); !ok || k.Name != e.Key {
 		return fmt.Errorf("%s: %s: unknown quota key %s", e.Source, e.Entity, e.Key)
