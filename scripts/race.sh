@@ -7,7 +7,7 @@ export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
 go=${GO:-go}
 
 # The tests of these packages run on one goroutine, so they cannot race.
-sequential='^kaasd/(scripts/.*|internal(/(input/(bytesize|textfile)|cli/(clientquota|exit|output|quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
+sequential='^kaasd/(scripts/.*|internal(/(input/(bytesize|textfile)|cli/(clientquota|exit|output|quotacmd/quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
 sequential+='|group/(classic|consumer|share)|kafka|quota/(fairshare|ledger|policy)))?)$'
 # A listed package is tested all the same once one of its files matches this.
 concurrent='^[[:space:]]*go [[:alpha:]]|\.Go\(|\.Parallel\(|AfterFunc|synctest|httptest|brokertest|"unsafe"'

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
@@ -104,11 +105,16 @@ func (b *Broker) watchAuthorizer(ctx context.Context) error {
 	}
 }
 
-// warnIfNoAdministrator follows the credentials file. It warns at startup, and when the last administrator has gone.
-func (b *Broker) warnIfNoAdministrator(file *credstore.Snapshot) {
+// warnAboutAdministrators follows the credentials file. It warns if no login may administer, or if every login may.
+// It does not repeat its last warning.
+func (b *Broker) warnAboutAdministrators(file *credstore.Snapshot) {
 	warning := b.cfg.NoAdministrator(file, b.metadata.Image())
-	lacks := warning != ""
-	if lacked := b.lacksAdmin.Swap(lacks); lacks && !lacked {
+	stranger := auth.Caller{Principal: kafka.User(""), LoggedIn: true}
+	if b.cfg.Access.AllowEveryoneIfNoACL && b.cfg.HasLogins() && b.handlers.Authorizer.Authorize(stranger, kafka.OpAlterConfigs, kafka.Cluster) {
+		warning = "allow.everyone.if.no.acl.found: every login can change quotas, users and ACLs " +
+			`(give the cluster its rules, as in step 1 of "Name the authorizer" in docs/security.md)`
+	}
+	if last := b.adminWarning.Swap(warning); warning != "" && last != warning {
 		b.log.Warn(warning)
 	}
 }

@@ -29,7 +29,7 @@ func (c *Broker) AuthorizerRemedy() string {
 	if c.HTTP.File == "" && isExposed(c.HTTP.Listen) {
 		lines = append(lines, "http.config.file for a remote Prometheus")
 	}
-	return fmt.Sprintf(`set %s; every client then needs an ALLOW rule, unless you first follow "Name the authorizer" in docs/security.md`,
+	return fmt.Sprintf(`to lock no client out, follow "Name the authorizer" in docs/security.md; or set %s, and give every client an ALLOW rule`,
 		strings.Join(lines, ", "))
 }
 
@@ -40,7 +40,7 @@ func (c *Broker) CheckAllowRules(acls iter.Seq[kafka.ACL]) error {
 	}
 	for a := range acls {
 		if a.NeedsAuthorizer() {
-			return fmt.Errorf("the rule %q needs a named authorizer, because without one every client can use that %s (%s)",
+			return fmt.Errorf("the rule %q needs a named authorizer, because this version would otherwise open that %s to every client (%s)",
 				a, strings.ToLower(a.Type.String()), c.AuthorizerRemedy())
 		}
 	}

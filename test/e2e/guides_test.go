@@ -102,7 +102,9 @@ func TestGuides(t *testing.T) {
 	elsewhere := regexp.MustCompile(`\b(restic|rclone|sudo) |/mnt/backups`)
 	shellOf := func(page string) (script string) {
 		for _, block := range blocks.FindAllStringSubmatch(readGuide(t, page), -1) {
-			script += block[2]
+			if block[1] == "sh" {
+				script += block[2]
+			}
 		}
 		return script
 	}

@@ -43,6 +43,9 @@ func TestStoredAllowRuleStopsAStartThatChangesNothing(t *testing.T) {
 	fs := vfs.NewCrash("/data")
 	b := brokertest.Start(t, onCrashFS(fs, storage.FlushAlways, "boot"), withNamedAuthorizer)
 	noErrors(t, dial(t, b.Plain).addACL(alicesTopic))
+	running := config.Default()
+	onCrashFS(fs, storage.FlushAlways, "boot")(&running)
+	wantAuthorizerRefusal(t, "config validate beside the running broker", broker.CheckFiles(running, zap.NewNop()))
 	killed := fs.AfterKill()
 	b.Stop()
 	noLogins := func(c *broker.Config) { c.Listeners = c.Listeners[:1] }
@@ -122,6 +125,17 @@ func TestMissingAdministratorIsLogged(t *testing.T) {
 	}{{[]account{alice}, 1}, {[]account{alice, bob}, 1}, {[]account{alice, operator}, 1}, {[]account{alice}, 2}} {
 		reloadCredentials(t, b, path, credentials(t, step.users...))
 		expectEqual(t, fmt.Sprint("warnings after step ", i), logs.FilterMessageSnippet("no login can change quotas").Len(), step.want)
+	}
+}
+
+func TestClusterThatIsOpenToEveryLoginIsLogged(t *testing.T) {
+	t.Parallel()
+	const closing = `{"resource":{"type":"cluster"},"operations":["Describe"]}`
+	for rule, want := range map[string]int{"": 1, closing: 0} {
+		core, logs := observer.New(zap.WarnLevel)
+		file := withCredentials(t, `{"version":2,"users":[{"username":"*","authType":"external","acls":[`+rule+`]}]}`)
+		brokertest.StartLogged(t, zap.New(core), file, withNamedAuthorizer, func(c *broker.Config) { c.Access.AllowEveryoneIfNoACL = true })
+		expectEqual(t, "warnings with the rule "+rule, logs.FilterMessageSnippet("every login can change quotas").Len(), want)
 	}
 }
 

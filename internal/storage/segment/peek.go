@@ -10,10 +10,14 @@ import (
 )
 
 // Peek calls read with one of Options.StrictTopics, and changes nothing in the directory. Such a log does not
-// use the WAL, so its own files are complete even after a crash. Peek fails if the log needs a repair, and may
-// fail while a broker writes to it.
+// use the WAL, so its own files are complete even after a crash. Peek fails if the log needs a repair. It
+// ignores the directory's lock, so it may also fail while a broker writes. It does nothing in a new directory.
 func Peek(fsys vfs.FS, dir string, p storage.Partition, c storage.Config, read func(storage.Log) error) error {
-	_, properties, err := inspectDir(fsys, dir)
+	raw, err := readPropertiesFile(fsys, dir)
+	if err != nil || raw == nil {
+		return err
+	}
+	properties, err := decodeProperties(raw)
 	if err != nil {
 		return err
 	}
