@@ -36,7 +36,7 @@ func TestSnapshotHasTheFilesOfItsCut(t *testing.T) {
 		_, err = file.WriteAt([]byte(text), pos)
 		must(t, err)
 	}
-	want := map[string]string{"a-0/appended": "1", "a-0/removed": "2", "a-0/replaced": "3", "a-0/untouched": "4", "b-0/recreated": "5"}
+	want := map[string]string{"a-0/appended": "1", "a-0/removed": "2", "a-0/replaced": "3", "a-0/producer-times": "4", "b-0/recreated": "5"}
 	want["a-0/moved"] = "6"
 	write("a-0.1-delete/earlier", "awaits its removal", 0)
 	for name, text := range want {
@@ -65,7 +65,7 @@ func TestSnapshotHasTheFilesOfItsCut(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	write("a-0/untouched", "x", 0)
+	write("a-0/producer-times", "x", 0)
 	if s.failure() == nil {
 		t.Error("the snapshot is valid after an overwrite")
 	}
