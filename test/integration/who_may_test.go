@@ -372,3 +372,15 @@ func TestDefaultSuperUserNeedsTheOperatorsWord(t *testing.T) {
 	}
 	expectEqual(t, "the token of a removed user", dial(t, b.SASL).loginWithToken(token), kafka.SASLAuthenticationFailed)
 }
+
+func TestNoTokenIsAnonymous(t *testing.T) {
+	t.Parallel()
+	signer := oauthtest.NewSigner(t)
+	b := &accessBroker{t: t, signer: signer}
+	b.Broker = brokertest.Start(t, withNamedAuthorizer, func(c *broker.Config) {
+		c.OAuth, c.SASLMechanisms = signer.Options, []string{auth.OAuthBearer}
+	})
+	for subject, isRejected := range map[string]bool{"ANONYMOUS": true, "alice": false} {
+		expectEqual(t, "rejection of "+subject, rightsOf(byOAuth(subject)(b)) == noLogin, isRejected)
+	}
+}
