@@ -136,3 +136,26 @@ func TestUserTotalsSurviveManyClientIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestUsageByUseKeepsTheBusiestClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newKafka()
+		setPolicy(t, e, "quotas: [{client_id: app, produce: 1MB}]")
+		for i := range 25 {
+			produceOnce(e, fmt.Sprintf("user%02d", i), "app", 100)
+		}
+		produceOnce(e, "flooder", "unlimited", 1_000_000)
+		time.Sleep(time.Second)
+		e.sample(e.ticksOf(time.Now()), false)
+		e.shared.sample(e.ticksOf(time.Now()))
+
+		u := e.Usage(time.Now(), report.UsageFilter{Sort: report.ByUse, Limit: 3})
+		got := report.Each(u.Clients, func(c report.ClientUsage) string { return c.User })
+		if diff := cmp.Diff([]string{"user00", "user01", "flooder"}, got); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+		if got, want := u.Other.Produce.Bytes, int64(23*100); got != want {
+			t.Errorf("got %d bytes of the other clients, want %d", got, want)
+		}
+	})
+}

@@ -30,7 +30,7 @@ func newQuotaTop(a *app.App) *cobra.Command {
 		Short: "show live quota usage and throttling",
 		Long: `Show live usage and throttling in up to four tables:
 
-  QUOTA      each entity that has a quota
+  QUOTA      each entity that has a quota, unless one row of USAGE shows it
   SHARED     the broker total, stored tenants, pools and topic rules
   USAGE      each user and application, with or without a limit
   HOLDS      what each tenant holds, against its max_ limit and its fair
@@ -55,6 +55,9 @@ Columns:
   REQ/S      requests per second, since the last refresh
   MUTED      connections that are currently muted by a throttle
 
+Sorted by use or rate, a table that is cut short keeps a quarter of its rows for
+the highest byte rates, so that a busy client without a limit is always shown.
+
 A default has its own row in QUOTA only when too many clients force it to use a
 shared token bucket. A client that is throttled mainly for request or mutation
 also has such a row in USAGE, without a rate or limit. HOLDS lists resources
@@ -66,7 +69,7 @@ every broker or client ID of a row has for itself.
 
 With -o json, the defaults are --group client-id and --all-brokers=false. The
 four tables have the keys rows, shared, clients and tenants, and the lines above
-them rejected and bottlenecks. BY is in scope and name.
+them rejected and bottlenecks. BY is in scope and name. rows has every quota.
 
 A narrow terminal shortens names and omits minor columns.`,
 		Example: "  kaasd quota top --once --sort throttle",

@@ -184,8 +184,12 @@ func (r *UsageRows) Usage() Usage {
 	u := r.usage
 	u.Summary.Matched = len(rows)
 	u.Clients = []ClientUsage{}
+	limit := cmp.Or(r.filter.Limit, len(rows))
+	if r.filter.Sort == ByUse {
+		KeepBusiest(rows, limit, func(row ranked) float64 { return max(row.Produce.Rate, row.Fetch.Rate) })
+	}
 	for i, row := range rows {
-		if i >= cmp.Or(r.filter.Limit, len(rows)) {
+		if i >= limit {
 			u.Other.Add(row.ClientUsage)
 			continue
 		}

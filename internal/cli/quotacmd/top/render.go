@@ -8,11 +8,35 @@ import (
 
 	"kaasd/internal/cli/output"
 	"kaasd/internal/input/duration"
+	"kaasd/internal/quota/report"
 )
 
 // Lines formats the problems and the tables that have rows, within width characters if possible.
 func (r Report) Lines(width int) []string {
+	r.dropRepeatedQuotas()
 	return joinSections(r.problemLines(), r.tableLines(width))
+}
+
+// dropRepeatedQuotas removes each row of QUOTA that only repeats one row of USAGE. The quota of several rows stays,
+// because it is their sum.
+func (r *Report) dropRepeatedQuotas() {
+	covers := func(entity, client *string) bool { return entity == nil || *entity == *client }
+	r.Rows = slices.DeleteFunc(slices.Clone(r.Rows), func(q Row) bool {
+		if q.IP != nil || q.Limit == nil {
+			return false
+		}
+		var charged []Row
+		for _, c := range r.Clients {
+			if c.Quota == q.Quota && covers(q.User, c.User) && covers(q.ClientID, c.ClientID) {
+				charged = append(charged, c)
+			}
+		}
+		if len(charged) != 1 {
+			return false
+		}
+		c := charged[0]
+		return c.Scope == report.ScopeQuota && c.Limit != nil && *c.Limit == *q.Limit
+	})
 }
 
 func (r Report) tableLines(width int) []string {
@@ -30,7 +54,7 @@ func (r Report) tableLines(width int) []string {
 }
 
 // fitHeight removes rows from the longest tables until tableLines returns at most height lines.
-func (r *Report) fitHeight(height int) {
+func (r *Report) fitHeight(height int, o Options) {
 	r.Tenants = r.Tenants[:min(len(r.Tenants), height/4)]
 	if len(r.Tenants) > 0 {
 		height -= len(r.Tenants) + 2
@@ -46,7 +70,7 @@ func (r *Report) fitHeight(height int) {
 			return
 		}
 		longest := slices.MaxFunc(tables, func(x, y *[]Row) int { return len(*x) - len(*y) })
-		*longest = (*longest)[:len(*longest)-1]
+		*longest = o.shorten(*longest, len(*longest)-1)
 	}
 }
 
@@ -62,7 +86,8 @@ func (v *view) render(width, height int) []string {
 		if problems := wrap(report.problemLines(), width); len(problems) > 0 && len(problems) <= len(lines)/2 {
 			notes = slices.Concat(notes, problems, []string{""})
 		}
-		report.fitHeight(max(len(lines)-2-len(notes), 0))
+		report.dropRepeatedQuotas()
+		report.fitHeight(max(len(lines)-2-len(notes), 0), v.Options)
 		copy(lines[1:], append(notes, report.tableLines(width)...))
 	}
 	lines[0], lines[len(lines)-1] = v.header(width), v.footer()

@@ -170,8 +170,12 @@ func round(v float64) float64 {
 
 func formatPercent(ratio float64) string { return fmt.Sprintf("%.0f%%", 100*ratio) }
 
+func isByteRate(key string) bool {
+	return key == clientquota.Produce.Short || key == clientquota.Fetch.Short
+}
+
 func formatRate(key string, rate float64) string {
-	if key == clientquota.Produce.Short || key == clientquota.Fetch.Short {
+	if isByteRate(key) {
 		return bytesize.Approx(rate) + "/s"
 	}
 	return clientquota.Format(key, round(rate))

@@ -1,6 +1,8 @@
 package top
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -79,5 +81,40 @@ func TestUsageNamesAWait(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, v.report().Lines(85)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestBusiestClientIsShownAndEachClientOnce(t *testing.T) {
+	var s sample
+	limited := func(user, clientID string, rate float64) {
+		c := report.ClientUsage{User: user, ClientID: clientID, Produce: report.ClientTraffic{Bytes: 1, Rate: rate}}
+		c.Produce.Limit = &report.AppliedLimit{Scope: report.ScopeQuota, Limit: 1000, Utilisation: 0.5}
+		s.usage.Clients = append(s.usage.Clients, c)
+	}
+	for i := range 24 {
+		user := fmt.Sprintf("user%02d", i)
+		limited(user, "app", 500)
+		quota := report.QuotaStatus{Limit: new(1000.0), Enforced: true, Rate: 500, Utilisation: 0.5, Requests: 1}
+		s.quotas.Entities = append(s.quotas.Entities, report.EntityStatus{
+			Entity: report.EntityName{User: &user}, Quotas: map[string]report.QuotaStatus{"produce": quota},
+		})
+	}
+	limited("user01", "second", 500)
+	limited("a-sleeper", "app", 0)
+	s.usage.Clients = append(s.usage.Clients,
+		report.ClientUsage{User: "flooder", ClientID: "app", Fetch: report.ClientTraffic{Bytes: 1, Rate: 1 << 20}})
+
+	for _, order := range []string{"use", "rate"} {
+		v := &view{Sort: order, Limit: 20}
+		v.update(s)
+		for name, lines := range map[string][]string{"once": v.report().Lines(200), "screen": v.render(200, 14)} {
+			text := strings.Join(lines, "\n")
+			// user01 has two applications, and a row for their sum.
+			for user, want := range map[string]int{"flooder": 1, "user00": 1, "user01": 3, "a-sleeper": 0} {
+				if got := strings.Count(text, user); got != want {
+					t.Errorf("%s by %s: got %d rows of %s, want %d:\n%s", name, order, got, user, want, text)
+				}
+			}
+		}
 	}
 }

@@ -173,14 +173,35 @@ func (v *view) visible(all []Row) []Row {
 		return slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 	})
 	slices.SortStableFunc(rows, v.compare)
-	return rows[:min(len(rows), v.Limit)]
+	return v.shorten(rows, v.Limit)
+}
+
+// shorten returns at most limit of the sorted rows. The orders that rank traffic keep the highest byte rates.
+func (o Options) shorten(rows []Row, limit int) []Row {
+	if o.Sort != "use" && o.Sort != "rate" {
+		return rows[:min(len(rows), limit)]
+	}
+	return report.KeepBusiest(rows, limit, func(r Row) float64 {
+		if !isByteRate(r.Quota) {
+			return 0
+		}
+		return r.Rate
+	})
+}
+
+// activeUse ranks an idle client last, although others may use up the limit that it shares.
+func (r Row) activeUse() float64 {
+	if r.Rate == 0 && r.ThrottledShare == 0 {
+		return 0
+	}
+	return r.Use
 }
 
 func (v *view) compare(x, y Row) int {
 	order, byQuota := 0, clientquota.CompareKeys(x.Quota, y.Quota)
 	switch v.Sort {
 	case "use":
-		order = cmp.Or(cmp.Compare(y.Use, x.Use), cmp.Compare(y.Rate, x.Rate))
+		order = cmp.Or(cmp.Compare(y.activeUse(), x.activeUse()), cmp.Compare(y.Rate, x.Rate))
 	case "rate": // rates of different quotas have different units
 		order = cmp.Or(byQuota, cmp.Compare(y.Rate, x.Rate))
 	case "throttle":

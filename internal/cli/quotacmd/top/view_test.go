@@ -161,7 +161,7 @@ func TestLongNamesAndIPColumnFit(t *testing.T) {
 
 func TestTablesShareTheScreen(t *testing.T) {
 	r := Report{Rows: make([]Row, 20), Shared: make([]Row, 3), Clients: make([]Row, 20)}
-	r.fitHeight(22)
+	r.fitHeight(22, Options{})
 	if got, want := [...]int{len(r.Rows), len(r.Shared), len(r.Clients), len(r.Lines(200))}, [...]int{7, 3, 7, 22}; got != want {
 		t.Errorf("got %v rows and lines, want %v", got, want)
 	}
