@@ -60,7 +60,7 @@ func (c *Config) accessWarnings() []string {
 		all = append(all, "no credentials file: only SCRAM users created through the Kafka API can authenticate (set credentials.file)")
 	}
 	if !c.Access.Enabled && !c.HasLogins() {
-		all = append(all, "no authorizer: clients can change quotas, including their own (set authorizer.class.name=acl)")
+		all = append(all, "no authorizer: clients can change quotas, including their own (to share the broker, run kaasd init)")
 	}
 	return all
 }
