@@ -23,10 +23,11 @@ UNIT      = $(filter-out $(HEAVY),$(filter kaasd/internal kaasd/internal/% kaasd
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build demo tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-durable bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
+.PHONY: build demo docs tools version test integration smoke race lint fuzz vulncheck bench bench-compare bench-durable bench-cluster bench-model cluster e2e soak soak-long install dist publish image image-compat image-sync sbom licences clean
 
 build:  ; $(GO) build $(QUICK) -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 demo:   ; $(GO) run $(QUICK) -tags nocluster ./cmd/kaasd demo
+docs:   ; $(GO) test $(QUICK) -run ReferenceIsUpToDate ./internal ./internal/admin ./internal/config -rewrite
 version: ; @echo $(VERSION)
 # The slowest packages start first.
 test:   ; $(GO) test $(QUICK) -timeout 30m kaasd/internal/handlers/fetch kaasd/internal/handlers $(UNIT)

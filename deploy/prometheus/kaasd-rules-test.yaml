@@ -26,7 +26,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, quota: produce, user: alice}
             exp_annotations:
               summary: user alice is throttled by its produce quota of 100kiB/s
-              description: It has been throttled for 5 minutes. A producer fails records once its buffer is full or they time out.
+              description: >-
+                A quota has throttled a producer for 5 minutes without a pause. It fails records once its buffer is full or they
+                time out. Tell its owner, or raise the quota.
               runbook: docs/alerts.md#kaasdclientthrottled
       - {eval_time: 30m, alertname: KaasdClientThrottled, exp_alerts: *aliceIsThrottled}
       - {eval_time: 30m, alertname: KaasdQuotaNearLimit, exp_alerts: []}
@@ -48,12 +50,14 @@ tests:
           - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: sync}
             exp_annotations:
               summary: client sync of user crm is throttled by its produce quota
-              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
+              description: >-
+                A quota has throttled a client for over half of the last 15 minutes.
               runbook: docs/alerts.md#kaasdclientthrottled
           - exp_labels: {severity: info, instance: a, quota: fetch}
             exp_annotations:
               summary: a client without an ID is throttled by its fetch quota
-              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
+              description: >-
+                A quota has throttled a client for over half of the last 15 minutes.
               runbook: docs/alerts.md#kaasdclientthrottled
       - eval_time: 30m
         alertname: KaasdQuotaNearLimit
@@ -61,7 +65,8 @@ tests:
           - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: web}
             exp_annotations:
               summary: client web of user crm uses 95% of its produce quota
-              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
+              description: >-
+                A client has used over 90% of its quota for 15 minutes. Raise the quota before its load grows.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: KaasdClientDenied
     interval: 1m
@@ -77,7 +82,9 @@ tests:
           - exp_labels: {severity: warning, user: billing, reason: acl}
             exp_annotations:
               summary: a client of user billing lacks an ACL
-              description: &denied It cannot produce or consume, and may be losing records. The web UI and kaasd quota top name the client and the cause.
+              description: &denied >-
+                A client lacks an ACL or cannot log in, and may be losing records. The web UI and `kaasd quota top` name it,
+                and show the command that adds a missing ACL.
               runbook: docs/alerts.md#kaasdclientdenied
           - exp_labels: {severity: warning, user: _unknown, reason: login}
             exp_annotations:
@@ -111,7 +118,8 @@ tests:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: request, client_id: loadgen}
             exp_annotations:
               summary: client loadgen uses 96% of its request quota
-              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
+              description: >-
+                A client has used over 90% of its quota for 15 minutes. Raise the quota before its load grows.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: credentials that do not apply
     interval: 1m
@@ -129,7 +137,9 @@ tests:
           - exp_labels: {severity: warning, reason: override, user: alice}
             exp_annotations:
               summary: An override hides the quota of alice in the credentials file
-              description: Put the value that you want into the file. Then run kaasd quota unset --user alice --all.
+              description: >-
+                An override has hidden a quota of the credentials file for 4 hours. Put the right value into the file. Then run
+                `kaasd quota unset --user alice --all`.
               runbook: docs/alerts.md#kaasdcredentialsoverridden
       - eval_time: 5m
         alertname: KaasdCredentialsNotApplied
@@ -137,7 +147,10 @@ tests:
           - exp_labels: {severity: warning, reason: cannot_log_in, user: carol}
             exp_annotations:
               summary: The entry of carol in the credentials file does not apply (cannot_log_in)
-              description: The rest of the file is active. The runbook has the remedy for each reason.
+              description: >-
+                An entry of the credentials file has no effect. For `cannot_log_in`, run `kaasd config validate`. For
+                `other_password`, remove the user's password from the broker's settings, or set it again in the file. For
+                `ignored_denial`, a DENY rule names a super user, or the broker has no logins.
               runbook: docs/alerts.md#kaasdcredentialsnotapplied
   - name: tenant file
     interval: 1m
@@ -156,7 +169,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a cannot reload its tenant file
-              description: The tenants stay as they are, but a restart would fail. Run kaasd config validate.
+              description: >-
+                The tenant file is invalid. The tenants stay as they are, but a restart would fail. `kaasd tenant list` names the
+                mistake.
               runbook: docs/alerts.md#kaasdtenantfilereloadfailing
       - eval_time: 15m
         alertname: KaasdTenantFilePending
@@ -164,17 +179,25 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, cause: takeover}
             exp_annotations:
               summary: The tenant file's change of shop is pending (takeover)
-              description: kaasd tenant list gives the details. To finish, run kaasd tenant apply FILE --only shop with the flags that it names.
+              description: >-
+                The broker has not applied an edit of the tenant file. A removed member can still have access, and a new member is
+                still outside its namespace. `kaasd tenant list` gives the details. To finish, run kaasd tenant apply FILE --only
+                shop with the flags that it names.
               runbook: docs/alerts.md#kaasdtenantfilepending
           - exp_labels: {severity: warning, tenant: ads, cause: removed}
             exp_annotations:
               summary: The tenant file's change of ads is pending (removed)
-              description: kaasd tenant list gives the details. To finish, run kaasd tenant delete ads.
+              description: >-
+                The broker has not applied an edit of the tenant file. A removed member can still have access, and a new member is
+                still outside its namespace. `kaasd tenant list` gives the details. To finish, run kaasd tenant delete ads.
               runbook: docs/alerts.md#kaasdtenantfilepending
           - exp_labels: {severity: warning, tenant: web, cause: waiting}
             exp_annotations:
               summary: The tenant file's change of web is pending (waiting)
-              description: kaasd tenant list gives the details. The broker applies the change once the cause is gone.
+              description: >-
+                The broker has not applied an edit of the tenant file. A removed member can still have access, and a new member is
+                still outside its namespace. `kaasd tenant list` gives the details. The broker applies the change once the cause is
+                gone.
               runbook: docs/alerts.md#kaasdtenantfilepending
   - name: expiring certificates and failed reloads
     interval: 1m
@@ -199,12 +222,16 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a, file: /tls/soon.crt}
             exp_annotations:
               summary: a certificate of kaasd on a expires in 13d 22h 50m 0s
-              description: /tls/soon.crt must be replaced before it expires, or TLS handshakes will fail. kaasd reloads it without a restart.
+              description: >-
+                A certificate in /tls/soon.crt expires within 14 days. Replace the file. Only the CAs of etcd and the bucket need a
+                restart.
               runbook: docs/alerts.md#kaasdcertificateexpiring
           - exp_labels: {severity: warning, job: kaasd, instance: a, file: /tls/late.crt}
             exp_annotations:
               summary: a certificate of kaasd on a expires in -1h 10m 0s
-              description: /tls/late.crt must be replaced before it expires, or TLS handshakes will fail. kaasd reloads it without a restart.
+              description: >-
+                A certificate in /tls/late.crt expires within 14 days. Replace the file. Only the CAs of etcd and the bucket need a
+                restart.
               runbook: docs/alerts.md#kaasdcertificateexpiring
       - eval_time: 119m
         alertname: KaasdCertificateExpired
@@ -215,7 +242,8 @@ tests:
           - exp_labels: {severity: critical, job: kaasd, instance: a, file: /tls/late.crt}
             exp_annotations:
               summary: a certificate of kaasd on a has expired
-              description: TLS handshakes that depend on the expired certificate in /tls/late.crt fail. Replace the file. kaasd reloads it without a restart.
+              description: >-
+                A certificate in /tls/late.crt has expired, so new TLS connections that depend on it fail. Replace the file.
               runbook: docs/alerts.md#kaasdcertificateexpired
       - eval_time: 101m
         alertname: KaasdHTTPConfigReloadFailing
@@ -226,7 +254,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a}
             exp_annotations:
               summary: kaasd on a cannot reload its http.config.file
-              description: The last valid configuration remains active, including its certificate until it expires. See /v1/status or the log for the error.
+              description: >-
+                `http.config.file` is invalid, or its change needs a restart. The previous version stays active, including passwords
+                that you removed. The log has the cause.
               runbook: docs/alerts.md#kaasdhttpconfigreloadfailing
       - eval_time: 101m
         alertname: KaasdCertificatesReloadFailing
@@ -237,7 +267,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a}
             exp_annotations:
               summary: kaasd on a cannot reload its certificates
-              description: The previous certificates remain active until they expire. See /v1/status or the log for the error.
+              description: >-
+                The new TLS files cannot be loaded. The previous ones stay active, including CAs that you removed. The log names the
+                file and the cause.
               runbook: docs/alerts.md#kaasdcertificatesreloadfailing
   - name: disk space, inactive quotas and unsupported requests
     interval: 1m
@@ -275,12 +307,16 @@ tests:
           - exp_labels: {severity: warning, instance: falling}
             exp_annotations:
               summary: the disk of kaasd on falling is filling up
-              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. See the runbook before you set a total retention.
+              description: >-
+                The disk is nearly full, or will be within four hours. Find the largest topics with `kaasd topic list`. Lower their
+                retention, or enlarge the volume. Free space before you set a total retention, which can need more disk at first.
               runbook: docs/alerts.md#kaasddiskfilling
           - exp_labels: {severity: warning, instance: full}
             exp_annotations:
               summary: the disk of kaasd on full is filling up
-              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected. See the runbook before you set a total retention.
+              description: >-
+                The disk is nearly full, or will be within four hours. Find the largest topics with `kaasd topic list`. Lower their
+                retention, or enlarge the volume. Free space before you set a total retention, which can need more disk at first.
               runbook: docs/alerts.md#kaasddiskfilling
       - eval_time: 30m
         alertname: KaasdDiskFull
@@ -288,7 +324,9 @@ tests:
           - exp_labels: {severity: critical, instance: full}
             exp_annotations:
               summary: kaasd on full rejects writes because its disk is full
-              description: Free space has reached log.disk.reserve. Delete data or enlarge the volume. See the runbook before you set a total retention.
+              description: >-
+                Free space has reached `log.disk.reserve`, so the broker rejects writes. Delete topics, lower their retention or
+                enlarge the volume. Writes resume without a restart. See docs/storage.md#full-disk.
               runbook: docs/alerts.md#kaasddiskfull
       - eval_time: 30m
         alertname: KaasdStoredQuotasInactive
@@ -296,7 +334,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a does not enforce its stored quotas
-              description: The quotas were stored with quota.model=kafka, but the broker runs with the user model.
+              description: >-
+                The broker ignores quotas that were stored with `quota.model=kafka`. Restart it with that setting to enforce or
+                remove them.
               runbook: docs/alerts.md#kaasdstoredquotasinactive
       - eval_time: 30m
         alertname: KaasdUnsupportedRequests
@@ -304,7 +344,9 @@ tests:
           - exp_labels: {severity: info, instance: a, api: ListOffsets}
             exp_annotations:
               summary: a client of kaasd on a keeps sending unsupported requests
-              description: The broker closes its connections. The log names the client ID, API and version.
+              description: >-
+                A client keeps sending an API version that kaasd does not support, and sees closed connections. The log names the
+                client. Upgrade it.
               runbook: docs/alerts.md#kaasdunsupportedrequests
   - name: a stalled last stable offset
     interval: 1m
@@ -321,7 +363,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a}
             exp_annotations:
               summary: a transaction on a has blocked read_committed consumers for 20 minutes
-              description: The last stable offset of a partition is not advancing. Find the transaction with kafka-transactions.sh.
+              description: >-
+                An open transaction has blocked `read_committed` consumers for 20 minutes. Fix any storage error in the log.
+                Otherwise abort the transaction, as in docs/applications.md#blocked-consumers.
               runbook: docs/alerts.md#kaasdlaststableoffsetstalled
   - name: a failing, a stalled and a busy log cleaner
     interval: 1m
@@ -343,12 +387,16 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: failing}
             exp_annotations:
               summary: the log cleaner on failing is stuck
-              description: Compacted partitions keep growing. See the log for the cause.
+              description: >-
+                Compaction has made no progress for 15 minutes, so compacted partitions grow. Search the log for `cannot compact
+                partition`. Without that message, check the `log.cleaner.*` settings.
               runbook: docs/alerts.md#kaasdlogcleanerstuck
           - exp_labels: {severity: warning, job: kaasd, instance: stalled}
             exp_annotations:
               summary: the log cleaner on stalled is stuck
-              description: Compacted partitions keep growing. See the log for the cause.
+              description: >-
+                Compaction has made no progress for 15 minutes, so compacted partitions grow. Search the log for `cannot compact
+                partition`. Without that message, check the `log.cleaner.*` settings.
               runbook: docs/alerts.md#kaasdlogcleanerstuck
   - name: backups that stop, or never leave the machine
     interval: 5m
@@ -393,12 +441,18 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: stopped}
             exp_annotations:
               summary: kaasd on stopped has no full or uploaded backup of the last 26 hours
-              description: Losing the disk would lose everything since the last one. A linked backup counts only after kaasd storage mark-uploaded.
+              description: >-
+                The last full or uploaded backup is over 26 hours old. Read the output of your backup job. A linked backup counts
+                only after `kaasd storage mark-uploaded`. If the broker needs no more backups, delete `.backup.*` in its data
+                directory.
               runbook: docs/alerts.md#kaasdbackupstale
           - exp_labels: {severity: warning, job: kaasd, instance: linked}
             exp_annotations:
               summary: kaasd on linked has no full or uploaded backup of the last 26 hours
-              description: Losing the disk would lose everything since the last one. A linked backup counts only after kaasd storage mark-uploaded.
+              description: >-
+                The last full or uploaded backup is over 26 hours old. Read the output of your backup job. A linked backup counts
+                only after `kaasd storage mark-uploaded`. If the broker needs no more backups, delete `.backup.*` in its data
+                directory.
               runbook: docs/alerts.md#kaasdbackupstale
   - name: the memory budget of consumer groups
     interval: 1m
@@ -421,7 +475,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a, kind: offsets}
             exp_annotations:
               summary: consumer group offsets on a use 87.5% of their memory budget
-              description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
+              description: >-
+                Group members or offsets use over 80% of their memory budget. At 100%, new ones are rejected. Delete unused groups,
+                or raise `memory.limit`.
               runbook: docs/alerts.md#kaasdgroupsnearlyfull
   # In the cluster tests, instance b is healthy or has only a brief problem.
   - name: KaasdClusterBrokersDiffer
@@ -437,7 +493,9 @@ tests:
           - exp_labels: {severity: warning, instance: a, subject: credentials.file}
             exp_annotations:
               summary: kaasd on a and other brokers differ in credentials.file
-              description: What a client may do depends on the broker that it reaches. Run kaasd cluster status.
+              description: >-
+                Brokers have had different settings or files for 15 minutes. `kaasd cluster status` names them. Finish the rolling
+                change, or copy the file.
               runbook: docs/alerts.md#kaasdclusterbrokersdiffer
   - name: KaasdClusterQuotaOverridesDiffer
     interval: 1m
@@ -452,7 +510,9 @@ tests:
           - exp_labels: {severity: warning, instance: a, subject: quota overrides}
             exp_annotations:
               summary: kaasd on a has other quota overrides than other brokers
-              description: With quota.model=user, each broker keeps its own overrides in memory. Use quota.model=kafka in a cluster.
+              description: >-
+                With `quota.model=user`, each broker has its own overrides, and these differ. Repeat the change with `kaasd quota
+                set`, or use `quota.model=kafka`.
               runbook: docs/alerts.md#kaasdclusterquotaoverridesdiffer
   - name: KaasdSyncNotReady
     interval: 1m
@@ -466,7 +526,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd-sync on a does not apply KafkaUser resources
-              description: New users cannot log in, and deleted ones still can. See its /readyz and its log.
+              description: >-
+                kaasd-sync does not apply KafkaUser resources. New users cannot log in, and deleted ones still can. Its log has the
+                cause.
               runbook: docs/alerts.md#kaasdsyncnotready
   - name: KaasdClusterEtcdFilling
     interval: 1m
@@ -482,7 +544,9 @@ tests:
           - exp_labels: {severity: warning, instance: a, member: e1}
             exp_annotations:
               summary: the etcd member e1 uses 60% of its quota
-              description: All writes stop at the quota. Check the compaction of its history.
+              description: >-
+                An etcd member uses over half of its quota, at which all writes stop. Check that its history is compacted, or raise
+                `--quota-backend-bytes`.
               runbook: docs/alerts.md#kaasdclusteretcdfilling
   - name: KaasdClusterRepeatedFencing
     interval: 1m
@@ -496,7 +560,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a keeps losing its lease
-              description: Its partitions have failed over at least three times in 30 minutes.
+              description: >-
+                The broker has lost its partitions three times in 30 minutes. Look for CPU throttling, swapping and packet loss. A
+                longer `cluster.lease` tolerates longer pauses, but slows failover.
               runbook: docs/alerts.md#kaasdclusterrepeatedfencing
   - name: KaasdClusterSlowCommits
     interval: 1m
@@ -514,7 +580,8 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: acknowledgements of a are slow
-              description: The 99th percentile of commits has exceeded 2 seconds for ten minutes.
+              description: >-
+                One in a hundred commits takes over 2 seconds. The cluster dashboard shows whether the bucket or etcd is slow.
               runbook: docs/alerts.md#kaasdclusterslowcommits
   - name: KaasdClusterCheckpointsBehind
     interval: 1m
@@ -528,7 +595,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: checkpoints of a are behind
-              description: Failover takes longer, and a loss of etcd would lose more records.
+              description: >-
+                Records have waited over 5 minutes for a checkpoint, so a failover takes longer. Fix the error in the log. Without
+                one, the broker lacks bandwidth to the bucket.
               runbook: docs/alerts.md#kaasdclustercheckpointsbehind
   - name: KaasdClusterMetadataErrors
     interval: 1m
@@ -542,7 +611,8 @@ tests:
           - exp_labels: {severity: warning, instance: a, operation: copy}
             exp_annotations:
               summary: the metadata operation copy keeps failing on a
-              description: Metadata on this broker, or its copy in the bucket, may be outdated.
+              description: >-
+                The topics, ACLs and quotas on this broker, or their copy in the bucket, may be outdated. The log has the cause.
               runbook: docs/alerts.md#kaasdclustermetadataerrors
   - name: KaasdClusterCleanupFailing
     interval: 1m
@@ -556,7 +626,8 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a cannot clean up the bucket
-              description: Retention, merging or garbage collection keeps failing, so the bucket grows.
+              description: >-
+                The broker cannot delete old objects, so the bucket grows. Check that its credentials may list and delete objects.
               runbook: docs/alerts.md#kaasdclustercleanupfailing
   - name: KaasdClusterStoreCredentialsReloadFailing
     interval: 1m
@@ -570,7 +641,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a cannot reload its object store credentials
-              description: The previous credentials remain active until they expire. See the log for the error.
+              description: >-
+                The bucket's credentials cannot be reloaded. The previous ones stay active, but a restart would fail. The log has
+                the cause.
               runbook: docs/alerts.md#kaasdclusterstorecredentialsreloadfailing
   - name: KaasdClusterPeersUnreachable
     interval: 1m
@@ -584,7 +657,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a cannot reach another broker
-              description: Transactions, share groups and cluster quotas depend on calls between brokers.
+              description: >-
+                Calls to another broker fail, which affects transactions, share groups and cluster-wide quotas. Check
+                `cluster.advertise` and the firewall.
               runbook: docs/alerts.md#kaasdclusterpeersunreachable
   - name: KaasdClusterQuotaFallback
     interval: 1m
@@ -598,7 +673,9 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a gets no share of some cluster quotas
-              description: It enforces an equal part of each quota, so the total can be too high or too low.
+              description: >-
+                The broker enforces an equal part of some cluster-wide quotas, whatever its demand. Check `memory.limit`, and that
+                the brokers reach each other.
               runbook: docs/alerts.md#kaasdclusterquotafallback
   - name: KaasdTenantNearLimit
     interval: 1m
@@ -617,7 +694,9 @@ tests:
           - exp_labels: {severity: warning, pool: p, resource: groups}
             exp_annotations:
               summary: tenant p holds over 80% of its limit on groups
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
+              description: >-
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
+                or raise the limit with `kaasd tenant set`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantNearLimit at a fair limit, once, and not for what is evicted
     interval: 1m
@@ -641,17 +720,23 @@ tests:
           - exp_labels: {severity: warning, pool: shop, resource: storage}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on storage
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
+              description: >-
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
+                or raise the limit with `kaasd tenant set`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, user: u, resource: offsets}
             exp_annotations:
               summary: tenant u holds over 80% of its limit on offsets
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
+              description: >-
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
+                or raise the limit with `kaasd tenant set`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, instance: a, pool: shop, resource: connections}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on connections
-              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds. For storage, the runbook explains total_retention.
+              description: >-
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
+                or raise the limit with `kaasd tenant set`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdBudgetFilling
     interval: 1m
@@ -667,7 +752,9 @@ tests:
           - exp_labels: {severity: warning, instance: a, resource: offsets}
             exp_annotations:
               summary: the tenants hold over 80% of the capacity for offsets on a
-              description: The largest holder is rejected first. kaasd_tenant_usage names it.
+              description: >-
+                All tenants together hold over 80% of a resource. `kaasd_tenant_usage` shows who holds most. Limit that tenant, or
+                enlarge the disk or `memory.limit`.
               runbook: docs/alerts.md#kaasdbudgetfilling
   - name: KaasdTransactionalIDsFilling
     interval: 1m
@@ -683,7 +770,9 @@ tests:
           - exp_labels: {severity: warning, instance: a, resource: transactional_id_bytes}
             exp_annotations:
               summary: transactional IDs take over 80% of their memory budget on a
-              description: When it is full, idle IDs expire early and new tenants get few. kaasd_tenant_usage names the holders.
+              description: >-
+                Transactional IDs use over 80% of their memory budget. At 100%, idle IDs expire early. Find the holder in
+                `kaasd_tenant_usage`, and set its `max_transactional_ids`, or raise `memory.limit`.
               runbook: docs/alerts.md#kaasdtransactionalidsfilling
   - name: KaasdGroupLosingRecords for a stopped and a slow group, but not for an old trim
     interval: 1m
@@ -700,12 +789,16 @@ tests:
           - exp_labels: {severity: warning, instance: a, group: stopped, topic: orders}
             exp_annotations:
               summary: group stopped is losing records of orders
-              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              description: >-
+                Retention or a trim has deleted records that a group had not read. Its lag omits them. Run `kaasd group describe` to
+                see why it is behind, and raise the retention. `kaasd topic describe` says whether a total retention applies.
               runbook: docs/alerts.md#kaasdgrouplosingrecords
           - exp_labels: {severity: warning, instance: a, group: slow, topic: orders}
             exp_annotations:
               summary: group slow is losing records of orders
-              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              description: >-
+                Retention or a trim has deleted records that a group had not read. Its lag omits them. Run `kaasd group describe` to
+                see why it is behind, and raise the retention. `kaasd topic describe` says whether a total retention applies.
               runbook: docs/alerts.md#kaasdgrouplosingrecords
       - eval_time: 40m
         alertname: KaasdGroupLosingRecords
@@ -727,7 +820,9 @@ tests:
             exp_labels: {severity: warning, scope: pool, name: p, direction: produce}
             exp_annotations:
               summary: the limit of tenant p throttles produce to 1MiB/s
-              description: It has throttled producers for 5 minutes, so they may fail records. kaasd quota top names the application that uses it up.
+              description: >-
+                A shared limit has throttled producers for 5 minutes without a pause, so they may fail records. `kaasd quota top`
+                names the application that uses most of it. Limit that application, or raise the limit.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
       - eval_time: 25m
         alertname: KaasdSharedLimitThrottling
@@ -736,12 +831,14 @@ tests:
           - exp_labels: {severity: warning, instance: a, scope: topic, name: t, direction: fetch}
             exp_annotations:
               summary: the topic rule t throttles fetch
-              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
+              description: >-
+                A shared limit has throttled clients for over half of the last 15 minutes.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
           - exp_labels: {severity: warning, instance: a, scope: broker, direction: fetch}
             exp_annotations:
               summary: the broker total throttles fetch
-              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
+              description: >-
+                A shared limit has throttled clients for over half of the last 15 minutes.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling
   - interval: 1m
     input_series:
@@ -758,7 +855,9 @@ tests:
           - exp_labels: {severity: warning, instance: late}
             exp_annotations:
               summary: records on late reach the disk late
-              description: Producers wait for the disk. With log.flush=interval, a power failure would lose more than three intervals of records.
+              description: >-
+                Records wait too long for the disk. Look for another program on the volume, a failing device, or a volume at its
+                limit of operations or bytes.
               runbook: docs/alerts.md#kaasdsyncsbehind
   - name: a disk that hangs is no slow disk, short stall or long interval
     interval: 1m
@@ -778,7 +877,9 @@ tests:
           - exp_labels: {severity: critical, instance: hung}
             exp_annotations:
               summary: the disk of data.dir on hung hangs
-              description: A write or sync has not returned for over 20 seconds. Producers and offset commits wait, and then time out.
+              description: >-
+                A write has not returned for over 20 seconds, so producers time out. Look for a frozen file system, a detached
+                volume or I/O errors in `dmesg`. A restart does not help.
               runbook: docs/alerts.md#kaasddiskhung
       - {eval_time: 4m, alertname: KaasdDiskHung, exp_alerts: []}
   - name: a start time that varies by a second is no restart

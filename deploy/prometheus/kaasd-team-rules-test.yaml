@@ -22,7 +22,9 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, user: shop, application: checkout-*}
             exp_annotations:
               summary: checkout-* of user shop is throttled
-              description: It waits for more than half of the time. kaasd tenant describe names the limit, and the application that uses most of it.
+              description: >-
+                An application waits for over half of the time. `kaasd tenant describe` names the limit, and the application that
+                uses most of it.
               runbook: docs/alerts.md#alerts-for-a-team
   - name: storage adds up over brokers, but neither over exporters nor for connections
     interval: 1m
@@ -65,12 +67,14 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, resource: storage}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on storage
-              description: At the limit, its requests are rejected.
+              description: >-
+                The team holds over 80% of a limit. Lower its retention, or delete unused topics and groups.
               runbook: docs/alerts.md#alerts-for-a-team
           - exp_labels: {severity: warning, tenant: bank, resource: connections}
             exp_annotations:
               summary: tenant bank holds over 80% of its limit on connections
-              description: At the limit, its requests are rejected.
+              description: >-
+                The team holds over 80% of a limit. Lower its retention, or delete unused topics and groups.
               runbook: docs/alerts.md#alerts-for-a-team
   - name: a fair limit counts for each broker, with or without a higher limit, but not for what is evicted
     interval: 1m
@@ -93,12 +97,14 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, resource: storage}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on storage
-              description: At the limit, its requests are rejected.
+              description: >-
+                The team holds over 80% of a limit. Lower its retention, or delete unused topics and groups.
               runbook: docs/alerts.md#alerts-for-a-team
           - exp_labels: {severity: warning, tenant: shop, resource: offsets}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on offsets
-              description: At the limit, its requests are rejected.
+              description: >-
+                The team holds over 80% of a limit. Lower its retention, or delete unused topics and groups.
               runbook: docs/alerts.md#alerts-for-a-team
   - name: a group that falls behind, but not one that catches up or has little lag
     interval: 1m
@@ -119,7 +125,8 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, group: billing, topic: orders}
             exp_annotations:
               summary: group billing is falling behind on orders
-              description: Its lag is above 1,000 records, and has grown for 15 minutes.
+              description: >-
+                A lag above 1,000 records has grown for 15 minutes. Run `kaasd group describe`.
               runbook: docs/alerts.md#alerts-for-a-team
   - name: KaasdTeamLosingRecords for a stopped and a slow group, but not for an old trim
     interval: 1m
@@ -135,12 +142,14 @@ tests:
           - exp_labels: {severity: warning, tenant: shop, group: stopped, topic: orders}
             exp_annotations:
               summary: group stopped is losing records of orders
-              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              description: >-
+                Retention or a trim has deleted records that a group had not read. Raise the retention.
               runbook: docs/alerts.md#alerts-for-a-team
           - exp_labels: {severity: warning, tenant: shop, group: slow, topic: orders}
             exp_annotations:
               summary: group slow is losing records of orders
-              description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+              description: >-
+                Retention or a trim has deleted records that a group had not read. Raise the retention.
               runbook: docs/alerts.md#alerts-for-a-team
       - eval_time: 40m
         alertname: KaasdTeamLosingRecords
@@ -166,17 +175,20 @@ tests:
           - exp_labels: {severity: warning, job: kaasd-team, instance: a}
             exp_annotations:
               summary: metrics from a are missing
-              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              description: >-
+                The team's metrics are missing, so its other alerts cannot fire. Read the output of `kaasd tenant metrics`.
               runbook: docs/alerts.md#alerts-for-a-team
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: metrics from b are missing
-              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              description: >-
+                The team's metrics are missing, so its other alerts cannot fire. Read the output of `kaasd tenant metrics`.
               runbook: docs/alerts.md#alerts-for-a-team
           - exp_labels: {severity: warning, instance: c}
             exp_annotations:
               summary: metrics from c are missing
-              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              description: >-
+                The team's metrics are missing, so its other alerts cannot fire. Read the output of `kaasd tenant metrics`.
               runbook: docs/alerts.md#alerts-for-a-team
   - name: a job that is throttled for 20 seconds, and ends
     interval: 10s

@@ -14,7 +14,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.application }} of user {{ $labels.user }} is throttled"
-          description: It waits for more than half of the time. kaasd tenant describe names the limit, and the application that uses most of it.
+          description: >-
+            An application waits for over half of the time. `kaasd tenant describe` names the limit, and the application that uses
+            most of it.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamApplicationRejected
         expr: max by (namespace, service, job, tenant, user, application, reason) (kaasd_team_application_rejected{application!="kaasd-metrics"})
@@ -22,7 +24,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.application }} of user {{ $labels.user }} is rejected for {{ $labels.reason }}"
-          description: Its requests fail. A producer that ignores errors is losing records.
+          description: >-
+            An application's requests fail, so it may be losing records. `kaasd tenant describe` gives the reason.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamNearLimit
         expr: |-
@@ -35,7 +38,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: tenant {{ $labels.tenant }} holds over 80% of its limit on {{ $labels.resource }}
-          description: At the limit, its requests are rejected.
+          description: >-
+            The team holds over 80% of a limit. Lower its retention, or delete unused topics and groups.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamLagGrowing
         expr: max by (namespace, service, job, tenant, group, topic) (kaasd_team_group_lag > 1000 and deriv(kaasd_team_group_lag[10m]) > 0)
@@ -43,7 +47,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: group {{ $labels.group }} is falling behind on {{ $labels.topic }}
-          description: Its lag is above 1,000 records, and has grown for 15 minutes.
+          description: >-
+            A lag above 1,000 records has grown for 15 minutes. Run `kaasd group describe`.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamLosingRecords
         # Any rise counts, because a slow consumer skips ahead after each loss and the gauge returns to 0.
@@ -55,7 +60,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: group {{ $labels.group }} is losing records of {{ $labels.topic }}
-          description: Retention or a trim has deleted records that it had not read. Its lag omits them.
+          description: >-
+            Retention or a trim has deleted records that a group had not read. Raise the retention.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamFailedRecordsDropped
         # rate() does not count the first value of a series. That is new if its broker reported without it.
@@ -66,7 +72,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: failed records of share group {{ $labels.group }} get no dead letter
-          description: They cannot be run again. Usually the dead-letter topic is missing, or lacks errors.deadletterqueue.group.enable.
+          description: >-
+            Failed records got no dead letter. Usually the dead-letter topic is missing, or lacks
+            `errors.deadletterqueue.group.enable=true`.
           runbook: docs/alerts.md#alerts-for-a-team
       - alert: KaasdTeamMetricsMissing
         expr: |-
@@ -76,5 +84,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: metrics{{ with $labels.instance }} from {{ . }}{{ end }} are missing
-          description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+          description: >-
+            The team's metrics are missing, so its other alerts cannot fire. Read the output of `kaasd tenant metrics`.
           runbook: docs/alerts.md#alerts-for-a-team

@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -10,45 +12,73 @@ import (
 var rewrite = flag.Bool("rewrite", false, "update docs/reference/settings.md and the golden files")
 
 func TestReferenceIsUpToDate(t *testing.T) {
-	const path, marker = "../../docs/reference/settings.md", "-rewrite -->\n"
+	const path, marker = "../../docs/reference/settings.md", "<!-- Generated below this line by \"make docs\". -->\n"
 	head, _, _ := strings.Cut(readTestFile(t, path), marker)
-	checkGolden(t, path, head+marker+reference())
+	checkGolden(t, path, head+marker+settingsReference()+kafkaRulesReference())
 }
 
-func reference() string {
+func asCode(names ...string) string { return "`" + strings.Join(names, "`, `") + "`" }
+
+// settingsReference lists the settings by section, except those that are plain Kafka properties.
+func settingsReference() string {
 	var b strings.Builder
-	code := func(names ...string) string { return "`" + strings.Join(names, "`, `") + "`" }
-	b.WriteString("\n## Reference\n\n| Key | Type | Default | Description | Other names |\n|---|---|---|---|---|\n")
+	b.WriteString("\n## Reference\n\nKafka's settings for topics, retention, groups, transactions and connections keep their names and defaults. " +
+		"`kaasd start --help-all` describes those too.\n")
+	section := ""
 	for _, s := range Settings() {
-		typ, def, others := s.Type, s.whenUnset, ""
-		if s.Secret {
-			typ = "secret"
-		} else if s.Choices != nil {
-			typ = code(s.Choices...)
+		if s.Section == propertySection {
+			continue
 		}
+		if s.Section != section {
+			section = s.Section
+			fmt.Fprintf(&b, "\n### %s settings\n\n| Key | Default | Description |\n|---|---|---|\n", section)
+		}
+		byDefault := s.whenUnset
 		if s.Default != "" {
-			def = code(s.Default)
+			byDefault = asCode(s.Default)
 		}
-		if names := append(s.KafkaVariables(), s.aliases...); len(names) > 0 {
-			others = code(names...)
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", s.Key, typ, def, s.Help, others)
-	}
-	for _, section := range []struct {
-		class class
-		head  string
-	}{
-		{unsupported, "## Kafka settings that stop startup\n\nThese restrict access or protect data in ways that kaasd does not implement. " +
-			"Kafka's default is accepted, as is a value that describes\nwhat kaasd does anyway. The last row covers names that no other table lists.\n\n| Settings | Fix |"},
-		{replaced, "## Kafka settings that are ignored with a warning\n\n| Settings | Instead |"},
-		{irrelevant, "## Kafka settings that are ignored\n\nOne log line lists them at startup.\n\n| Settings | Subject |"},
-	} {
-		b.WriteString("\n" + section.head + "\n|---|---|\n")
-		for _, r := range append(rules[:len(rules):len(rules)], unknownSecurity) {
-			if r.class == section.class {
-				fmt.Fprintf(&b, "| %s | %s |\n", code(strings.Fields(r.names)...), r.note)
-			}
-		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", asCode(append([]string{s.Key}, s.aliases...)...), cmp.Or(byDefault, "none"), describeSetting(s))
 	}
 	return b.String()
+}
+
+// describeSetting adds to the help text what --help shows beside it.
+func describeSetting(s Setting) string {
+	switch {
+	case s.Secret:
+		return s.Help + " (secret)"
+	case s.Choices != nil && !strings.Contains(s.Help, s.Choices[0]):
+		return s.Help + ": " + asCode(s.Choices...)
+	}
+	return s.Help
+}
+
+// kafkaRulesReference lists the Kafka settings that kaasd does not have.
+func kafkaRulesReference() string {
+	names := map[class][]string{}
+	var fixes strings.Builder
+	for _, r := range append(slices.Clone(rules), unknownSecurity) {
+		names[r.class] = append(names[r.class], strings.Fields(r.names)...)
+		if r.class == unsupported {
+			fmt.Fprintf(&fixes, "| %s | %s |\n", asCode(strings.Fields(r.names)...), r.note)
+		}
+	}
+	return fmt.Sprintf(`
+## Kafka settings that stop startup
+
+These restrict access or protect data in ways that kaasd does not implement. The broker accepts only Kafka's default, or a value that describes what it does anyway.
+
+| Settings | Fix |
+|---|---|
+%s
+## Kafka settings that are ignored
+
+The broker warns of these, and names a replacement:
+
+%s.
+
+It also ignores the settings of replication, KRaft, ZooKeeper, tiered storage, thread pools and the JVM, and lists them in one log line:
+
+%s.
+`, fixes.String(), asCode(names[replaced]...), asCode(names[irrelevant]...))
 }

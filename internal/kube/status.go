@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The reasons of conditions. docs/kubernetes.md explains them.
+// The reasons of conditions. docs/reference/settings.md#kafkauser-resources lists them.
 const (
 	reasonApplied             = "Applied"
 	reasonInvalidSpec         = "InvalidSpec"
