@@ -20,6 +20,7 @@ type User struct {
 	AuthType string             `json:"auth_type,omitempty"`
 	TLSCN    string             `json:"tls_cn,omitempty"`
 	Quotas   map[string]float64 `json:"quotas"`
+	Mode     string             `json:"mode,omitempty"` // "observe" if the byte rates in Quotas are only observed
 	CanLogin bool               `json:"can_login"`
 	Reason   string             `json:"reason,omitempty"` // why the user cannot log in
 }

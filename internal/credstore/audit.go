@@ -1,7 +1,6 @@
 package credstore
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 
@@ -37,7 +36,7 @@ func auditChanges(a *watch.Audit, old, next *Snapshot) {
 func (u *User) auditName() zap.Field { return zap.String("user", kafka.TruncateName(u.Username)) }
 
 func (u *User) auditFields() []zap.Field {
-	return []zap.Field{u.auditName(), zap.String("auth_type", kafka.TruncateName(u.AuthType)), zap.Any("quotas", u.Quotas)}
+	return []zap.Field{u.auditName(), zap.String("auth_type", kafka.TruncateName(u.AuthType)), zap.Any("quotas", u.QuotaFields())}
 }
 
 // ChangedCredentials returns the users that next adds, removes or gives another credential.
@@ -74,8 +73,9 @@ func auditUser(a *watch.Audit, old, next *User) {
 	if changed := changedCredentialFields(old, next); len(changed) > 0 {
 		a.Log("credential changed", next.auditName(), zap.String("auth_type", kafka.TruncateName(next.AuthType)), zap.Strings("fields", changed))
 	}
-	if !maps.Equal(old.Quotas, next.Quotas) {
-		a.Log("base quota changed", zap.String("entity", "user "+kafka.TruncateName(next.Username)), zap.Any("old", old.Quotas), zap.Any("new", next.Quotas))
+	if !sameQuotas(old, next) {
+		a.Log("base quota changed", zap.String("entity", "user "+kafka.TruncateName(next.Username)),
+			zap.Any("old", old.QuotaFields()), zap.Any("new", next.QuotaFields()))
 	}
 	if !slices.Equal(old.ACLs, next.ACLs) {
 		auditACLs(a, "ACL removed", old.ACLs, next.ACLs)

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 // Document is a credentials file being edited. Edits preserve unknown fields, field
@@ -32,6 +34,8 @@ type Change struct {
 	TLSCN          string
 	ServiceAccount *ServiceAccount
 	Quotas         map[string]float64 // by Kafka's key; 0 removes the quota
+	Observe        *bool              // the mode of the byte rates; nil keeps it
+	Burst          *time.Duration     // of the byte rates; nil keeps it, and 0 removes it
 }
 
 // parseDocument parses a valid file. An empty file has no users.
@@ -135,7 +139,7 @@ func (d *Document) Set(name string, c Change) error {
 		return unknownUser(name)
 	case c.credentialCount() > 1:
 		return fmt.Errorf("user %s can have only one credential: password, TLS name or service account", strconv.Quote(name))
-	case c.credentialCount() == 0 && len(c.Quotas) == 0:
+	case c.credentialCount() == 0 && !c.ChangesQuotas():
 		return fmt.Errorf("nothing to change for user %s (specify a quota or a credential)", strconv.Quote(name))
 	case !utf8.ValidString(c.TLSCN):
 		return fmt.Errorf("the TLS name %s is not UTF-8", strconv.Quote(c.TLSCN))
@@ -177,6 +181,9 @@ var ErrUnknownUser = errors.New("there is no user")
 func unknownUser(name string) error {
 	return fmt.Errorf("%w %s in the file (see kaasd user list, or create it with kaasd user add)", ErrUnknownUser, strconv.Quote(name))
 }
+
+// ChangesQuotas reports whether c sets a quota, a mode or a burst.
+func (c Change) ChangesQuotas() bool { return len(c.Quotas) > 0 || c.Observe != nil || c.Burst != nil }
 
 func (c Change) credentialCount() int {
 	n := 0
@@ -245,6 +252,9 @@ func (c Change) applyQuotas(user *object) error {
 		}
 		left--
 	}
+	if err := c.applyMode(&o); err != nil {
+		return err
+	}
 	switch {
 	case left > 0:
 		return errors.New("the credentials file supports only producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate")
@@ -252,6 +262,40 @@ func (c Change) applyQuotas(user *object) error {
 		user.set("quotas", o.text())
 	case len(c.Quotas) > 0:
 		user.remove("quotas")
+	}
+	return nil
+}
+
+// applyMode sets the mode and the burst in an object "quotas". They go with its last byte rate, or else
+// a later quota would be observed without anyone asking for that.
+func (c Change) applyMode(o *object) error {
+	if !c.ChangesQuotas() {
+		return nil
+	}
+	isSet := func(name string) bool {
+		var v float64
+		return json.Unmarshal(o.get(name), &v) == nil && v > 0
+	}
+	if !slices.ContainsFunc(slices.Concat(quotaFields[0].names, quotaFields[1].names), isSet) {
+		if c.Observe != nil || c.Burst != nil && *c.Burst > 0 {
+			return errors.New("mode and burst concern only the produce and fetch quotas, and the user has neither (set one as well)")
+		}
+		o.remove(modeField, burstField)
+		return nil
+	}
+	switch {
+	case c.Observe == nil:
+	case *c.Observe:
+		o.set(modeField, quoted(tenant.ModeObserve))
+	case !bytes.Equal(o.get(modeField), quoted(tenant.ModeEnforce)):
+		o.remove(modeField)
+	}
+	switch {
+	case c.Burst == nil:
+	case *c.Burst > 0:
+		o.set(burstField, quoted(strconv.FormatFloat(c.Burst.Seconds(), 'f', -1, 64)+"s"))
+	default:
+		o.remove(burstField)
 	}
 	return nil
 }

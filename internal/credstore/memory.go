@@ -16,6 +16,7 @@ const (
 	userBytes     = 200 // a User and its index entries
 	scramBytes    = 130 // a SCRAM credential, without its salt and keys
 	quotaMapBytes = 450 // one distinct User.Quotas map, with heap fragmentation
+	ratesBytes    = 80  // User.Rates, and its entry in the enforcer's map
 	enforcerBytes = 650 // the enforcer's state for a user with quotas
 	aclRuleBytes  = 600 // the authorizer's index of one rule
 	aclBytes      = 200 // an ACL in its User and in the Snapshot, with spare slice capacity
@@ -31,7 +32,10 @@ func (u *User) reloadMemory() int64 {
 	if a := u.ServiceAccount; a != nil {
 		size += len(a.Name) + len(a.Namespace)
 	}
-	if len(u.Quotas) > 0 {
+	if u.Rates != nil {
+		size += ratesBytes
+	}
+	if u.HasQuotas() {
 		return 2*int64(size) + enforcerBytes
 	}
 	return 2 * int64(size)

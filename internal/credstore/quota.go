@@ -1,6 +1,7 @@
 package credstore
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 // quotaField is a quota under "quotas".
@@ -41,11 +43,61 @@ var quotaPaths = func() map[string]string {
 // quotaValues holds one value for each of quotaFields.
 type quotaValues [len(quotaFields)]float64
 
-// quotas reads the base quotas. Zero, null and absent all mean no quota.
-func (r *reader) quotas() map[string]float64 {
+// The fields under "quotas" that concern both byte rates.
+const (
+	modeField  = "mode"
+	burstField = "burst"
+)
+
+// HasQuotas reports whether the user has a quota, enforced or observed.
+func (u *User) HasQuotas() bool { return len(u.Quotas) > 0 || u.Rates != nil }
+
+// QuotaFields returns the user's quotas by Kafka's key, observed or not, and their mode and burst if the
+// entry has one.
+func (u *User) QuotaFields() map[string]any {
+	fields := map[string]any{}
+	for key, v := range u.AllQuotas() {
+		fields[key] = v
+	}
+	if u.Rates != nil && u.Rates.Observe {
+		fields[modeField] = tenant.ModeObserve
+	}
+	if u.Rates != nil && u.Rates.Burst > 0 {
+		fields[burstField] = u.Rates.Burst.String()
+	}
+	return fields
+}
+
+// AllQuotas is Quotas with the observed byte rates. The caller must not modify the result.
+func (u *User) AllQuotas() map[string]float64 {
+	if u.Rates == nil || !u.Rates.Observe {
+		return u.Quotas
+	}
+	all := map[string]float64{kafka.ProducerByteRate: u.Rates.Produce, kafka.ConsumerByteRate: u.Rates.Fetch}
+	maps.DeleteFunc(all, func(_ string, v float64) bool { return v == 0 })
+	maps.Copy(all, u.Quotas)
+	return all
+}
+
+func sameQuotas(a, b *User) bool {
+	sameRates := a.Rates == b.Rates || a.Rates != nil && b.Rates != nil && *a.Rates == *b.Rates
+	return sameRates && maps.Equal(a.Quotas, b.Quotas)
+}
+
+// quotas reads the values of User.Quotas and User.Rates. Zero, null and absent all mean no quota.
+func (r *reader) quotas() (map[string]float64, *tenant.Rates) {
+	var rates tenant.Rates
 	var values quotaValues
 	var given [len(quotaFields)]string
 	r.object("quotas", true, func(key string) {
+		switch key {
+		case modeField:
+			rates.Observe = readText(r, "quotas."+modeField, tenant.ParseMode)
+			return
+		case burstField:
+			rates.Burst = readText(r, "quotas."+burstField, tenant.ParseBurst)
+			return
+		}
 		i := slices.IndexFunc(quotaFields[:], func(q quotaField) bool { return slices.Contains(q.names, key) })
 		if i < 0 {
 			r.unknownQuota("quotas." + key)
@@ -57,7 +109,32 @@ func (r *reader) quotas() map[string]float64 {
 		given[i] = key
 		values[i] = r.quota(quotaFields[i], quotaPaths[key])
 	})
-	return r.quotaMap(values)
+	produce, fetch := &values[0], &values[1]
+	if rates == (tenant.Rates{}) || *produce == 0 && *fetch == 0 {
+		return r.quotaMap(values), nil
+	}
+	rates.Produce, rates.Fetch = *produce, *fetch
+	if rates.Observe {
+		*produce, *fetch = 0, 0
+	}
+	return r.quotaMap(values), new(rates)
+}
+
+// readText reads a string or null with one of the parsers of a pool's keys.
+func readText[T any](r *reader, field string, parse func(string) (T, error)) (v T) {
+	token := r.next()
+	text, isText := token.(string)
+	if !isText {
+		if token != nil {
+			r.wrongType(token, field, "a string")
+		}
+		return v
+	}
+	v, err := parse(text)
+	if err != nil {
+		r.report(Bad, r.currentLine(), field, "is %.40q: %v", text, err)
+	}
+	return v
 }
 
 func (r *reader) quota(q quotaField, path string) float64 {
@@ -111,7 +188,8 @@ func lettersOf(key string) string {
 // unknownQuota rejects the file, because ignoring the field would lift a limit.
 func (r *reader) unknownQuota(field string) {
 	field = textfile.SafeName(field)
-	hint := `a user's "quotas" can have producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage and controllerMutationRate`
+	hint := `a user's "quotas" can have producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage, ` +
+		`controllerMutationRate, mode and burst`
 	for _, q := range quotaFields {
 		if strings.Contains(strings.ToLower(field), q.stem) {
 			hint = "did you mean quotas." + q.names[0] + "?"

@@ -144,12 +144,12 @@ func compare(old, next *Snapshot) change {
 	var c change
 	for u, n := range old.pairedWith(next) {
 		switch {
-		case n == nil && len(u.Quotas) > 0:
+		case n == nil && u.HasQuotas():
 			c.quotas++
 			fallthrough
 		case n == nil:
 			c.removed++
-		case !maps.Equal(u.Quotas, n.Quotas):
+		case !sameQuotas(u, n):
 			c.quotas++
 		}
 	}
@@ -158,7 +158,7 @@ func compare(old, next *Snapshot) change {
 			continue
 		}
 		c.added++
-		if len(n.Quotas) > 0 {
+		if n.HasQuotas() {
 			c.quotas++
 		}
 	}

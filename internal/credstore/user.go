@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 // The known values of authType. Users with another value keep their quotas but cannot
@@ -28,7 +29,8 @@ type User struct {
 	Scram          *kafka.ScramCredential // nil without usable keys
 	TLSCN          string
 	ServiceAccount *ServiceAccount
-	Quotas         map[string]float64 // base quotas by Kafka's key; users with equal quotas share the map
+	Quotas         map[string]float64 // enforced base quotas by Kafka's key; users with equal quotas share the map
+	Rates          *tenant.Rates      // the byte rates, if they are observed or have a burst; otherwise nil
 	ACLs           []kafka.ACL
 
 	password     *[sha256.Size]byte // digest of plainPassword, or nil

@@ -46,6 +46,8 @@ type quotas struct {
 	Fetch    int64   `json:"consumerMaxByteRatePerBroker,omitzero"`
 	Request  int64   `json:"requestPercentage,omitzero"`
 	Mutation float64 `json:"controllerMutationRate,omitzero"`
+	Mode     string  `json:"mode,omitzero"`
+	Burst    string  `json:"burst,omitzero"`
 }
 
 func (e *entry) encode() []byte {

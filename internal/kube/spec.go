@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 var scramMechanisms = map[string]kafka.ScramMechanism{
@@ -47,6 +48,8 @@ func parseSpec(raw json.RawMessage) (userSpec, error) {
 		Fetch:    readByteRate(q, "consumerMaxByteRatePerBroker", "consumerByteRate"),
 		Request:  q.integer("requestPercentage", math.MaxInt32),
 		Mutation: q.number("controllerMutationRate", math.MaxInt32),
+		Mode:     readPoolKey(q, "mode", tenant.ParseMode),
+		Burst:    readPoolKey(q, "burst", tenant.ParseBurst),
 	}
 	if r.err != nil {
 		return userSpec{}, r.err
@@ -77,6 +80,20 @@ func readByteRate(q specObject, name, alias string) int64 {
 		q.fail(name, "is %d, but %s is %d (set only one)", a, alias, b)
 	}
 	return cmp.Or(a, b)
+}
+
+// readPoolKey reads an optional string that takes the same values as the key of a pool.
+func readPoolKey[T any](q specObject, name string, parse func(string) (T, error)) (text string) {
+	raw := q.take(name)
+	if raw == nil || string(raw) == "null" {
+		return ""
+	}
+	if json.Unmarshal(raw, &text) != nil {
+		q.fail(name, "must be a string, not %.40s", raw)
+	} else if _, err := parse(text); err != nil {
+		q.fail(name, "is %.40q: %v", text, err)
+	}
+	return text
 }
 
 // specReader keeps the first error and tracks which fields have been read.

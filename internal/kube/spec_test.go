@@ -14,7 +14,10 @@ var validSpecs = map[string]userSpec{
 	`{"authentication":{"type":"tls-external"},"quotas":null}`:                         {authType: "tls"},
 	`{"quotas":{"producerMaxByteRatePerBroker":1,"consumerMaxByteRatePerBroker":2e3}}`: {authType: "external", quotas: quotas{Produce: 1, Fetch: 2000}},
 	`{"quotas":{"producerByteRate":1,"consumerByteRate":2,"requestPercentage":3,"controllerMutationRate":0.5}}`: {
-		authType: "external", quotas: quotas{1, 2, 3, 0.5},
+		authType: "external", quotas: quotas{1, 2, 3, 0.5, "", ""},
+	},
+	`{"quotas":{"producerByteRate":1,"mode":"observe","burst":"60s"}}`: {
+		authType: "external", quotas: quotas{Produce: 1, Mode: "observe", Burst: "60s"},
 	},
 	`{"authentication":{"type":"tls","password":{}},"template":{},"quotas":{"produce":1}}`: {
 		authType: "tls", ignored: []string{"spec.authentication.password", "spec.quotas.produce", "spec.template"},
@@ -42,6 +45,9 @@ func TestParseSpecRejects(t *testing.T) {
 		`{"authentication":{"type":"scram-sha-512","password":{"value":"hunter2"}}}`: "password.valueFrom.secretKeyRef.name must be",
 		`{"quotas":{"producerByteRate":-1}}`:                                         "producerByteRate must be a number from 0",
 		`{"quotas":{"producerByteRate":"1Mi"}}`:                                      `not "1Mi"`,
+		`{"quotas":{"mode":"dry"}}`:                                                  `spec.quotas.mode is "dry": expected enforce or observe`,
+		`{"quotas":{"burst":"24h"}}`:                                                 `spec.quotas.burst is "24h": must be between 100ms and 1h`,
+		`{"quotas":{"burst":60}}`:                                                    "spec.quotas.burst must be a string, not 60",
 		`{"quotas":{"consumerByteRate":0.5}}`:                                        "must be an integer, not 0.5",
 		`{"quotas":{"requestPercentage":2147483648}}`:                                "from 0 to 2147483647",
 		`{"quotas":{"producerByteRate":1,"producerMaxByteRatePerBroker":2}}`:         "is 2, but producerByteRate is 1",

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"kaasd/internal/quota/bucket"
@@ -10,8 +11,8 @@ import (
 	"kaasd/internal/quota/usage"
 )
 
-// ResolveShared returns a client's pool, its share of the broker total and all topic
-// rules.
+// ResolveShared returns a client's observed quotas, its pool, its share of the broker total and all
+// topic rules.
 func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
@@ -34,6 +35,7 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 		for _, t := range e.shared.topics {
 			topics = append(topics, t.limits[k])
 		}
+		r.Shared = append(r.Shared, e.observedLimitOf(user, clientID, k, now)...)
 		r.Shared = append(r.Shared, e.shared.appliedLimits(user, m, topics, k, now)...)
 	}
 	if m.pool != nil {
@@ -128,6 +130,7 @@ func (e *Enforcer) ownLimit(c usage.Key, k model.Kind, now int64) []report.Appli
 	limit := report.AppliedLimit{
 		Quota: k.String(), Scope: report.ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.Keys[k]),
 		Level: e.model.LevelName(by.level), Entity: new(report.NameOf(by.owner)), SharedBy: model.SharedBy(owner),
+		BurstSeconds: e.burst(by.owner, k).Seconds(),
 	}
 	if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
 		b := a.buckets[k]
@@ -147,10 +150,11 @@ func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best 
 	} else if last := r.State.lastTopic[k].Load(); last != nil {
 		topics = append(topics, last)
 	}
-	limits := append(e.ownLimit(r.Key, k, now), e.shared.appliedLimits(r.User, r.State.membership, topics, k, now)...)
+	limits := slices.Concat(e.ownLimit(r.Key, k, now), e.observedLimitOf(r.User, r.ClientID, k, now),
+		e.shared.appliedLimits(r.User, r.State.membership, topics, k, now))
 	for i := range limits {
 		switch l := &limits[i]; {
-		case throttled && l.Scope == scope && l.Name == name:
+		case throttled && l.Scope == scope && l.Name == name && l.Mode == policy.ModeEnforce:
 			return l
 		case best == nil, l.Utilisation > best.Utilisation, l.Utilisation == best.Utilisation && l.Limit < best.Limit:
 			best = l

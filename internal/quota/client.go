@@ -21,8 +21,9 @@ type Client struct {
 	// generation is the Enforcer.generation at which buckets was looked up. It is stored
 	// after buckets.
 	generation atomic.Uint64
-	buckets    [model.Kinds]atomic.Pointer[bucket.Bucket] // nil: no quota
-	slot       bucket.Slot                                // place in the fetch schedule
+	buckets    [model.Kinds]atomic.Pointer[bucket.Bucket]    // nil: no quota
+	observed   [model.Directions]atomic.Pointer[sharedLimit] // nil: no observed quota
+	slot       bucket.Slot                                   // place in the fetch schedule
 
 	id          uint64                // unique; shared limits keep it after the connection has closed
 	joined      map[*sharedLimit]bool // topic rules; see JoinTopic
@@ -102,7 +103,7 @@ func (c *Client) Charge(k model.Kind, n int, now time.Time) (t bucket.Throttle) 
 		return t
 	}
 	shared, excess := c.chargeAll(c.record.State.binding.Load().limits[k], n, at)
-	c.countBytes(k, n, excess)
+	c.countBytes(k, n, excess, at)
 	return bucket.Larger(shared, t)
 }
 
@@ -155,9 +156,12 @@ func (c *Client) bind() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	generation := c.enforcer.generation.Load()
-	buckets := c.enforcer.bind(c.user, c.clientID)
+	buckets, observed := c.enforcer.bind(c.user, c.clientID)
 	for k, b := range buckets {
 		c.buckets[k].Store(b)
+	}
+	for k, l := range observed {
+		c.observed[k].Store(l)
 	}
 	c.generation.Store(generation)
 }

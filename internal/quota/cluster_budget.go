@@ -44,7 +44,7 @@ func (b budget) counter() bucket.ChargeCounter {
 }
 
 // eachBudget calls visit for every limited bucket that counts bytes, except those of the
-// broker total and those of quotas that were last empty before oldest. The bucket's quota
+// broker total and some of quotas that have been full since before oldest. The bucket's quota
 // does not change during the call.
 func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	e.shared.mu.Lock()
@@ -55,8 +55,17 @@ func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	}
 	e.shared.mu.Unlock()
 
+	e.observer.mu.Lock()
+	for _, l := range e.observer.limits {
+		if l.bucket.EmptyAt()+bucket.ToTicks(l.bucket.Burst())-oldest >= 0 {
+			visit(budget{bucket: l.bucket, shared: l.sharedLimit})
+		}
+	}
+	e.observer.mu.Unlock()
+
 	e.mu.RLock()
 	defer e.mu.RUnlock()
+	oldest -= bucket.ToTicks(max(e.model.Rules[model.Produce].Burst, e.base.longestBurst))
 	for _, a := range e.accounts.all {
 		for _, b := range a.buckets[:model.Directions] {
 			if b != nil && b.EmptyAt()-oldest >= 0 && b.IsLimited() {

@@ -29,7 +29,7 @@ func TestPoolRequestIsPerBrokerInClusterScope(t *testing.T) {
 }
 
 func TestClusterBudgetHasOneConfiguredBurst(t *testing.T) {
-	for _, limit := range []string{"pools: [{name: p, users: [a], RATE: 100kB", "topics: [{name: logs.a, RATE: 100kB"} {
+	for _, limit := range []string{"pools: [{name: p, users: [a], RATE: 100kB", "topics: [{name: logs.a, RATE: 100kB", "quotas: [{user: a, RATE: 100kB"} {
 		for _, busy := range []int{1, 3} {
 			simulateCluster(t, 3, limit+", burst: 60s}]", func(c *simulatedCluster) {
 				takeBurst := func(what string, want float64) {

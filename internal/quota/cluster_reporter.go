@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/ledger"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // Cluster connects the Reporters of all brokers. It must be safe for concurrent use.
@@ -150,8 +151,8 @@ func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 	return batches
 }
 
-// beginScan updates the number of brokers and returns the oldest zeroAt that the scan
-// must visit. With many users most buckets have long been full. Such a bucket has no
+// beginScan updates the number of brokers and returns a time. The scan can skip the buckets that
+// have been full since then, as most have with many users. Such a bucket has no
 // share, and an earlier scan has given it its equal part.
 func (r *Reporter) beginScan(now int64) (oldest int64) {
 	e, brokers := r.enforcer, int32(max(r.cluster.Brokers(), 1))
@@ -163,7 +164,7 @@ func (r *Reporter) beginScan(now int64) (oldest int64) {
 	if visitAll {
 		return now - bucket.FarPast
 	}
-	return now - bucket.ToTicks(e.model.Rules[model.Produce].Burst) - bucket.InactiveAfter
+	return now - bucket.InactiveAfter
 }
 
 // scan activates or deactivates a bucket, and gives it an equal part of its budget
@@ -175,7 +176,8 @@ func (r *Reporter) scan(budget budget, now int64) (c *bucket.Reported, fallback 
 		b.UseEqualPart(now)
 		used := b.WasRecentlyCharged(budget.counter(), now)
 		// Pools and topic rules always fit, because the policy file bounds them.
-		fits := budget.shared != nil || len(r.active) < r.maxActive
+		isInPolicy := budget.shared != nil && budget.shared.scope != report.ScopeQuota
+		fits := isInPolicy || len(r.active) < r.maxActive
 		if !used || !fits {
 			return nil, used
 		}
@@ -199,6 +201,8 @@ func (r *Reporter) apply(batch *reportBatch) {
 	defer e.shared.mu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
+	e.observer.mu.Lock()
+	defer e.observer.mu.Unlock()
 	now := e.ticksOf(time.Now())
 	if now-batch.at > bucket.ShareTimeout { // this process was paused
 		return

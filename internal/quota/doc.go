@@ -33,6 +33,8 @@
 // describe how their kinds differ. If a request exceeds two quotas, both count
 // the check, but only the longer throttle is announced and counted.
 //
+// A file can give a quota's byte rates a burst, or only observe them; see observed.go.
+//
 // # Usage and shared limits
 //
 // Every Client counts into the clientRecord of its user and client ID, with or
@@ -63,5 +65,5 @@
 // The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and Client.mu
 // each come before Enforcer.mu, and that before the locks in packages bucket and usage.
 // A charge takes Enforcer.mu only after the generation changes, and equalParts.mu, which
-// comes last, only in debt. searchBalances.mu comes after Enforcer.mu.
+// comes last, only in debt. searchBalances.mu and observer.mu come after Enforcer.mu.
 package quota

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 )
 
@@ -66,6 +67,15 @@ func (e *Enforcer) source(entity kafka.Entity, k *model.Key) string {
 	return report.SourcePolicy
 }
 
+// burst returns the burst that a file gives an entity's effective quota, or 0. An override has the model's
+// burst, so that it takes effect at once.
+func (e *Enforcer) burst(entity kafka.Entity, k model.Kind) time.Duration {
+	if k >= model.Directions || e.base.longestBurst == 0 || e.source(entity, &e.model.Keys[k]) == report.SourceOverride {
+		return 0
+	}
+	return e.base.bursts(entity)[k]
+}
+
 // hidden returns the base value that an override hides.
 func (e *Enforcer) hidden(entity kafka.Entity, k *model.Key) (float64, bool) {
 	if e.source(entity, k) != report.SourceOverride {
@@ -78,19 +88,24 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *model.Key) (float64, bool) {
 // SetBase atomically replaces the quotas from the credentials file. Live buckets have
 // their new rates when it returns. It returns the number of users whose base quotas
 // changed, and the number with a base quota hidden by an override.
-// The caller must not modify the Limits afterwards.
-func (e *Enforcer) SetBase(users map[string]model.Limits) (changed, hidden int) {
+//
+// users holds the enforced quotas. rates holds the byte rates that are observed or have a burst. The
+// caller must not modify either afterwards.
+func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*policy.Budget) (changed, hidden int) {
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.rebuildBase(next)
+	return e.rebuildBase(newBaseQuotas(next, rates, e.base.file))
 }
 
 // rebuildBase applies a change to either file's quotas. Its results are those of
 // SetBase. The caller holds mu.
-func (e *Enforcer) rebuildBase(users map[string]model.Limits) (changed, hidden int) {
-	last, next := e.base, newBaseQuotas(users, e.policyQuotas)
+func (e *Enforcer) rebuildBase(next baseQuotas) (changed, hidden int) {
+	last := e.base
 	e.base = next
+	if last.hasObserved || next.hasObserved {
+		e.generation.Add(1)
+	}
 	now, differ, found := e.ticksOf(time.Now()), make([]*account, 0, next.count), 0
 	// Every entity of last has an account. With many users each lookup by name misses the
 	// CPU's caches, so the accounts are visited in allocation order and passed on.
@@ -102,7 +117,7 @@ func (e *Enforcer) rebuildBase(users map[string]model.Limits) (changed, hidden i
 		if len(base) > 0 {
 			found++
 		}
-		if !maps.Equal(base, last.get(a.owner)) {
+		if !maps.Equal(base, last.get(a.owner)) || next.bursts(a.owner) != last.bursts(a.owner) {
 			e.cacheLimits(a, base)
 			differ = append(differ, a)
 		}

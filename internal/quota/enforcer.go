@@ -48,7 +48,6 @@ type Enforcer struct {
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
 	mu            sync.RWMutex
-	policyQuotas  map[kafka.Entity]map[string]float64
 	base          baseQuotas
 	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
 	overrideBytes int                         // sum of overrideSize
@@ -64,8 +63,9 @@ type Enforcer struct {
 
 	hasRequestQuotas atomic.Bool // countByKind[Request] > 0
 
-	shared  sharedState
-	denials usage.Denials
+	observer observedLimits
+	shared   sharedState
+	denials  usage.Denials
 }
 
 // New returns an Enforcer without quotas. reg may be nil.
@@ -86,6 +86,7 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 		policy:  &policy.Policy{}, users: map[string]*tenant{},
 	}
 	e.shared.clients.OnEvict = leavePool
+	e.observer.limits = map[observedKey]*observedLimit{}
 	e.series.max = o.MaxEntities
 	for k := range e.meters {
 		e.meters[k] = bucket.NewMeter(model.Kind(k), e.clock)
@@ -95,7 +96,7 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 		reg.MustRegister(
 			metric.Collector(report.QuotaCollector(e.snapshot)),
 			metric.Collector(report.UsageCollector(e.scrapeUsage)),
-			metric.Collector(report.NewPolicyCollector(e.PolicyStatus, o.MaxPools)),
+			metric.Collector(report.NewPolicyCollector(e.PolicyStatus, e.scrapeExcess, o.MaxPools)),
 		)
 	}
 	return e
@@ -119,6 +120,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			at := e.ticksOf(now)
 			e.sample(at, n%bucket.ThrottleSampleSeconds == 0)
 			e.shared.sample(at)
+			e.sampleObserved(at)
 			sustained.sample(now)
 			e.sweep(at)
 			e.searches.sweep(at)

@@ -37,7 +37,7 @@ func (g Grant) Settle(used int, now time.Time) bucket.Throttle {
 	if c.fetch != nil {
 		shared, excess = c.fetch.client.settle(used, at)
 	}
-	c.countBytes(g.kind, used, excess)
+	c.countBytes(g.kind, used, excess, at)
 	return bucket.Larger(shared, own)
 }
 

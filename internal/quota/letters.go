@@ -28,7 +28,7 @@ func (c *Client) ChargeLetters(topic string, n int, now time.Time) bucket.Thrott
 	if rules := c.topicLimits(model.Produce, topic); len(rules) > 0 {
 		c.noteTopic(model.Produce, rules, 0)
 	}
-	c.countBytes(model.Produce, n, excess)
+	c.countBytes(model.Produce, n, excess, at)
 	return longest
 }
 

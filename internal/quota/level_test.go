@@ -219,7 +219,7 @@ func TestAgainstReference(t *testing.T) {
 				e.Alter(context.Background(), time.Now(), []Alteration{{model.ComponentsOf(entity), []model.Op{remove(key)}}}, false)
 			}
 		}
-		e.SetBase(nil)
+		e.SetBase(nil, nil)
 		sweepAll(e, time.Now().Add(2*time.Hour))
 		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [model.MaxLevels]int{} {
 			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.configured, e.accounts.pairs, e.overrideBytes, e.countByLevel)
@@ -239,7 +239,7 @@ func changeBase(e *Enforcer, ref *reference, r *rand.Rand) {
 			users[u], ref.base[kafka.UserEntity(u)] = l, l
 		}
 	}
-	e.SetBase(users)
+	e.SetBase(users, nil)
 }
 
 func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {

@@ -44,13 +44,16 @@ func (e *Enforcer) formerBucket(user, clientID string, k model.Kind) *bucket.Buc
 	return nil
 }
 
-// bind returns a client's buckets, creating any that are missing.
-func (e *Enforcer) bind(user, clientID string) (buckets [model.Kinds]*bucket.Bucket) {
+// bind returns a client's buckets and the limits of its observed quotas, creating any that are missing.
+func (e *Enforcer) bind(user, clientID string) (buckets [model.Kinds]*bucket.Bucket, observed sharedLimits) {
 	e.mu.RLock()
 	complete := e.findBuckets(user, clientID, &buckets)
+	for k := range observed {
+		observed[k] = e.bindObserved(user, clientID, model.Kind(k))
+	}
 	e.mu.RUnlock()
 	if complete {
-		return buckets
+		return buckets, observed
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -59,7 +62,7 @@ func (e *Enforcer) bind(user, clientID string) (buckets [model.Kinds]*bucket.Buc
 			buckets[k] = e.ensureBucket(e.model.OwnerFor(by.owner, user, clientID), by, model.Kind(k))
 		}
 	}
-	return buckets
+	return buckets, observed
 }
 
 // ensureBucket returns owner's bucket, creating it if necessary. by is the account whose
@@ -88,6 +91,7 @@ func (e *Enforcer) updateBucket(a *account, k model.Kind, now int64) {
 	by, rate := e.matchOwner(a.owner, k), model.Unlimited
 	if by != nil {
 		rate = by.limits[k]
+		rule = rule.WithBurst(e.burst(by.owner, k))
 	}
 	b := a.buckets[k]
 	if b == nil {

@@ -5,13 +5,13 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
 )
 
-func (e *Enforcer) setPolicyQuotas(quotas map[kafka.Entity]map[string]float64) {
+func (e *Enforcer) setPolicyQuotas(quotas policy.BaseQuotas) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.policyQuotas = quotas
-	e.rebuildBase(e.base.users)
+	e.rebuildBase(newBaseQuotas(e.base.users, e.base.userRates, quotas))
 }
 
 // useBaseAddress updates the address of an ip entity that has no override. Base

@@ -31,6 +31,7 @@ func (e *Enforcer) resolve(k *model.Key, user, clientID string) report.Resolutio
 		e.visitLevel(i, user, clientID, func(a *account) {
 			if e.addValues(&r, k, a.owner) {
 				r.SharedBy = model.SharedBy(e.model.OwnerFor(a.owner, user, clientID))
+				r.BurstSeconds = e.burst(a.owner, k.Kind).Seconds()
 			}
 		})
 	}
@@ -94,7 +95,7 @@ func (e *Enforcer) addValues(r *report.Resolution, k *model.Key, entity kafka.En
 	if h, ok := e.base.credentials(entity)[k.Name]; ok && source != report.SourceBase {
 		hide(h, report.SourceBase)
 	}
-	if h, ok := e.policyQuotas[entity][k.Name]; ok && source != report.SourcePolicy {
+	if h, ok := e.base.file.Quotas[entity][k.Name]; ok && source != report.SourcePolicy {
 		hide(h, report.SourcePolicy)
 	}
 	return decides

@@ -72,7 +72,7 @@ func (c *Client) searchWait(limits []*bucket.Bucket, at int64) (longest bucket.T
 // ChargeSearch charges the n bytes that a search has read after BeginSearch. Calls must not overlap.
 func (c *Client) ChargeSearch(topic string, n int, now time.Time) (longest bucket.Throttle) {
 	c.hasSearched = true
-	c.countBytes(model.Fetch, n, 0)
+	c.record.Bytes[model.Fetch].Count(n, 0)
 	limits, at := c.searchLimits(topic), c.clock.Ticks(now)
 	all := &c.enforcer.searches
 	all.mu.Lock()

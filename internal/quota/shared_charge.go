@@ -86,8 +86,10 @@ func (c *Client) noteTopic(k model.Kind, limits []*sharedLimit, excess int) {
 	}
 }
 
-// countBytes counts a request as usage. Bytes that exceed several limits count once.
-func (c *Client) countBytes(k model.Kind, n, excess int) {
+// countBytes counts a request as usage, and charges it to an observed quota. Bytes that exceed several
+// limits count once.
+func (c *Client) countBytes(k model.Kind, n, excess int, now int64) {
+	excess = max(excess, c.observe(k, n, now))
 	if c.topicExcess.Load() > 0 {
 		excess = max(excess, int(c.topicExcess.Swap(0)))
 	}

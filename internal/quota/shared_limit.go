@@ -16,8 +16,8 @@ import (
 const sharedKinds = model.Request + 1
 
 // sharedLimit is one direction of a pool, a topic rule or a tenant's share of the
-// broker total, or a pool's request time. It outlives reloads, and so do its debt and
-// counters.
+// broker total, or a pool's request time, or an observed quota. It outlives reloads, and so
+// do its debt and counters.
 type sharedLimit struct {
 	scope, name string
 	bucket      *bucket.Bucket

@@ -104,7 +104,7 @@ func (b *binding) limitOf(owned *bucket.Bucket) *sharedLimit {
 // limits when it returns. p's quotas must have passed CheckQuota, and the caller must
 // not modify p afterwards.
 func (e *Enforcer) SetPolicy(p *policy.Policy) {
-	e.setPolicyQuotas(p.Quotas)
+	e.setPolicyQuotas(p.BaseQuotas)
 	e.shared.setPolicy(p)
 }
 

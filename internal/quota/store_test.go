@@ -129,7 +129,7 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 // broker's key and discard the rejection from the first.
 func TestPlanIsRepeatable(t *testing.T) {
 	e := newKafka()
-	e.SetBase(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}})
+	e.SetBase(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}}, nil)
 	e.SetStore(storeFunc(func(plan Plan) error {
 		if first := plan(func(kafka.Entity) model.Limits { return nil }); len(first) != 0 {
 			t.Errorf("first attempt = %v, want a rejection for removing a base quota", first)

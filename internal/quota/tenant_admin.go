@@ -132,7 +132,7 @@ func (e *Enforcer) NamedInPolicy(admin string) func(user string) bool {
 	exempt := e.shared.policy.Exempt.Users
 	e.shared.mu.Unlock()
 	e.mu.RLock()
-	quotas := e.policyQuotas // replaced, never modified
+	quotas := e.base.file.Quotas // replaced, never modified
 	e.mu.RUnlock()
 	named := map[kafka.EntityName]bool{}
 	for entity := range quotas {

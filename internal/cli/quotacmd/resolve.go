@@ -3,6 +3,7 @@ package quotacmd
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/url"
 	"slices"
 
@@ -86,6 +87,9 @@ func printResolution(a *app.App, r admin.Resolution) {
 	rows := [][]string{{"QUOTA", "LIMIT", "LEVEL", "SOURCE", "SHARED BY"}}
 	for _, q := range r.Quotas {
 		limit := app.FormatLimit(q.Quota, q.Limit, "none")
+		if q.BurstSeconds > 0 {
+			limit += fmt.Sprintf(", burst %gs", q.BurstSeconds)
+		}
 		if q.Limit != nil && !q.Enforced {
 			limit += " (stored, not enforced)"
 		}

@@ -1,6 +1,7 @@
 package quotacmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,8 +16,8 @@ import (
 
 const sourcePolicy = "policy"
 
-// sharedLimitRows returns the rows of quota resolve for the client's pool or stored tenant, its
-// share of the broker total and the topic rules.
+// sharedLimitRows returns the rows of quota resolve for the client's observed quotas, its pool or stored
+// tenant, its share of the broker total and the topic rules.
 func sharedLimitRows(r report.SharedResolution) (rows [][]string) {
 	level, source, sharedBy := report.ScopePool, sourcePolicy, "all clients in pool "+r.Pool
 	if r.Stored {
@@ -39,7 +40,7 @@ func sharedLimitRows(r report.SharedResolution) (rows [][]string) {
 		if l.Mode == policy.ModeObserve {
 			limit += " (observed)"
 		}
-		scope := l.Scope
+		scope := cmp.Or(l.Level, l.Scope)
 		if scope == report.ScopePool {
 			scope = level
 			l.Source = sourceOf(l.Quota)

@@ -91,7 +91,7 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 				t.Fatalf("%v in:\n%s", err, &text)
 			}
 			quotas := file.Users["billing"].Quotas
-			e.SetBase(map[string]model.Limits{"billing": quotas})
+			e.SetBase(map[string]model.Limits{"billing": quotas}, nil)
 			send()
 			if throttled := e.Peaks(time.Now()).Users[0].Throttled; throttled || quotas[kafka.ProducerByteRate] != c.want {
 				t.Errorf("%+v: got %v and throttled=%t, want no throttle", c, quotas, throttled)

@@ -50,9 +50,9 @@ func validatePolicy(a *app.App, path, modelName string) error {
 		a.Note("%s: %s", path, warning)
 	}
 	if a.WantsJSON() {
-		return a.PrintJSON(map[string]any{"file": path, "valid": true, "quotas": len(p.Quotas), "pools": len(p.Pools), "topic_rules": len(p.Topics)})
+		return a.PrintJSON(map[string]any{"file": path, "valid": true, "quotas": p.CountQuotas(), "pools": len(p.Pools), "topic_rules": len(p.Topics)})
 	}
-	a.PrintLine("%s: valid (%s, %s, %s)", path, output.Count(len(p.Quotas), "quota", "quotas"),
+	a.PrintLine("%s: valid (%s, %s, %s)", path, output.Count(p.CountQuotas(), "quota", "quotas"),
 		output.Count(len(p.Pools), "pool", "pools"), output.Count(len(p.Topics), "topic rule", "topic rules"))
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 // baseQuotaKeys are the quotas that a credentials file can hold.
@@ -31,12 +32,18 @@ func (f *userFlags) add(c *cobra.Command) {
 	c.Flags().String("fetch", "", "fetch quota in bytes per second, such as 1MiB; 0 removes it")
 	c.Flags().String("request", "", "request time quota, such as 50%; 0 removes it")
 	c.Flags().String("mutation", "", "quota of partitions created or deleted per second, such as 0.5; 0 removes it")
+	c.Flags().String("mode", "", "enforce applies the produce and fetch quotas; observe only counts what exceeds them")
+	c.Flags().String("burst", "", "how much unused produce and fetch quota the user may save up, from 100ms to 1h; 0 removes it")
+	app.CompleteFlag(c, "mode", tenant.ModeEnforce, tenant.ModeObserve)
 }
 
 // change converts the flags to an edit. A new user needs a password unless the
 // flags select another authentication type.
 func (f *userFlags) change(a *app.App, c *cobra.Command, name string, isNew bool) (change credstore.Change, password string, err error) {
 	if change.Quotas, err = baseQuotasFromFlags(a, c); err != nil {
+		return change, "", err
+	}
+	if err := readModeFlags(c, &change); err != nil {
 		return change, "", err
 	}
 	if err := app.RejectEmpty(c, "tls-cn", "service-account"); err != nil {
@@ -124,8 +131,31 @@ func baseQuotasFromFlags(a *app.App, c *cobra.Command) (map[string]float64, erro
 	return quotas, nil
 }
 
+// readModeFlags reads --mode and --burst.
+func readModeFlags(c *cobra.Command, change *credstore.Change) error {
+	if flag := c.Flag("mode"); flag.Changed {
+		observe, err := tenant.ParseMode(flag.Value.String())
+		if err != nil {
+			return exit.Usagef("--mode %q: %w", flag.Value, err)
+		}
+		change.Observe = &observe
+	}
+	if flag := c.Flag("burst"); flag.Changed {
+		burst, err := tenant.ParseBurst(flag.Value.String())
+		if err != nil && flag.Value.String() != "0" {
+			return exit.Usagef("--burst %q: %w", flag.Value, err)
+		}
+		change.Burst = &burst
+	}
+	return nil
+}
+
 // userEditHelp ends the help of user add and user set.
 const userEditHelp = `
+
+With --mode observe, the produce and fetch quotas throttle nothing and hide no
+other quota. kaasd quota describe --usage shows what they would have delayed.
+--mode and --burst stay until you change them, or remove both quotas.
 
 Passwords are stored as SCRAM keys with 8,192 iterations. To keep the output of
 --password-only in a file, set umask 077 first. Another user's tlsCN, names that

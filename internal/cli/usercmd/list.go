@@ -1,7 +1,9 @@
 package usercmd
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/credstore"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant"
 )
 
 func newUserList(a *app.App) *cobra.Command {
@@ -56,6 +60,8 @@ type listedUser struct {
 	TLSCN          string             `json:"tls_cn,omitempty"`
 	ServiceAccount string             `json:"service_account,omitempty"`
 	Quotas         clientquota.Values `json:"quotas"`
+	Mode           string             `json:"mode,omitempty"` // of the byte rates, if it is observe or they have a burst
+	BurstSeconds   float64            `json:"burst_seconds,omitempty"`
 	CanLogin       bool               `json:"can_login"`
 	Reason         string             `json:"why_not,omitempty"`
 }
@@ -66,10 +72,18 @@ func printUsers(a *app.App, users []*credstore.User, others map[string][]string)
 	for _, k := range columns {
 		header = append(header, strings.ToUpper(k.Short))
 	}
+	showsMode := slices.ContainsFunc(users, func(u *credstore.User) bool { return u.Rates != nil })
+	if showsMode {
+		header = append(header, "MODE", "BURST")
+	}
 	rows := [][]string{header}
 	for _, u := range users {
 		l := listedUser{Username: u.Username, AuthType: u.AuthType, TLSCN: u.TLSCN, Quotas: clientquota.Values{}}
-		maps.Copy(l.Quotas, u.Quotas)
+		maps.Copy(l.Quotas, u.AllQuotas())
+		if u.Rates != nil {
+			l.Mode = report.ModeName(u.Rates.Observe)
+			l.BurstSeconds = u.Rates.Burst.Seconds()
+		}
 		if u.ServiceAccount != nil {
 			l.ServiceAccount = u.ServiceAccount.Namespace + "/" + u.ServiceAccount.Name
 		}
@@ -77,6 +91,9 @@ func printUsers(a *app.App, users []*credstore.User, others map[string][]string)
 		row := []string{u.Username, l.authCell()}
 		for _, k := range columns {
 			row = append(row, app.LimitCell(k, l.Quotas))
+		}
+		if showsMode {
+			row = append(row, l.modeCells()...)
 		}
 		listed, rows = append(listed, l), append(rows, row)
 	}
@@ -107,4 +124,15 @@ func (l listedUser) authCell() string {
 		return l.AuthType + " (cannot log in: " + l.Reason + ")"
 	}
 	return l.AuthType
+}
+
+func (l listedUser) modeCells() []string {
+	mode, burst := "-", "-"
+	if l.Quotas[clientquota.Produce.Name] > 0 || l.Quotas[clientquota.Fetch.Name] > 0 {
+		mode = cmp.Or(l.Mode, tenant.ModeEnforce)
+	}
+	if l.BurstSeconds > 0 {
+		burst = fmt.Sprintf("%gs", l.BurstSeconds)
+	}
+	return []string{mode, burst}
 }

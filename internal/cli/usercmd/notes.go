@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/input/textfile"
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 )
 
@@ -64,7 +66,7 @@ func noteRemovedEntry(a *app.App, old *credstore.User) {
 	}
 	var parts []string
 	for _, k := range baseQuotaKeys {
-		if v := old.Quotas[k.Name]; v > 0 {
+		if v := old.AllQuotas()[k.Name]; v > 0 {
 			parts = append(parts, k.Short+" "+k.Format(v))
 		}
 	}
@@ -74,6 +76,33 @@ func noteRemovedEntry(a *app.App, old *credstore.User) {
 	if len(parts) > 0 {
 		a.Note("note: removed with the user's entry: %s", strings.Join(parts, ", "))
 	}
+}
+
+// noteObserved says if a changed quota is only observed. It returns the enforced quotas that the change
+// sets or removes.
+func noteObserved(a *app.App, path, name string, change credstore.Change) (enforced map[string]float64) {
+	if !change.ChangesQuotas() {
+		return nil
+	}
+	enforced = maps.Clone(change.Quotas)
+	u := fileUser(path, name)
+	if u == nil {
+		return enforced
+	}
+	isObserved := u.Rates != nil && u.Rates.Observe
+	changesRate := false
+	for _, key := range []string{kafka.ProducerByteRate, kafka.ConsumerByteRate} {
+		changesRate = changesRate || change.Quotas[key] > 0
+		if isObserved {
+			delete(enforced, key)
+		} else if change.Observe != nil && u.Quotas[key] > 0 {
+			enforced[key] = u.Quotas[key]
+		}
+	}
+	if isObserved && changesRate && change.Observe == nil {
+		a.Note("note: the produce and fetch quotas of %s are only observed (to enforce them, add --mode enforce)", name)
+	}
+	return enforced
 }
 
 // noteOverride names the changed quotas that the user's override hides, if the broker responds. The

@@ -49,7 +49,8 @@ func withBase(t *testing.T, opts ...func(*Setup)) (*Fixture, *Peer) {
 	r.Quotas.SetBase(map[string]model.Limits{
 		"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 2000},
 		"bob":   {kafka.RequestPercentage: 50},
-	})
+	}, nil)
+
 	return r, r.Connect(PlainListener)
 }
 
@@ -176,7 +177,7 @@ func TestUserModelAlters(t *testing.T) {
 func TestOverrideOverFile(t *testing.T) {
 	r, c := withBase(t)
 	Alter(c, false, Entry("user=alice", kafka.ProducerByteRate, 5.0))
-	r.Quotas.SetBase(map[string]model.Limits{"alice": {kafka.ConsumerByteRate: 7}})
+	r.Quotas.SetBase(map[string]model.Limits{"alice": {kafka.ConsumerByteRate: 7}}, nil)
 	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5"}, quotaLines(describe(c, false, "user=alice"))); diff != "" {
 		t.Error(diff)
 	}

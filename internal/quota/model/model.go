@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -66,6 +67,12 @@ type Rule struct {
 	MaxThrottle time.Duration // 0: no cap
 	MaxDebt     time.Duration // 0: no cap
 	PerBroker   bool          // the rate is never divided among the brokers of a cluster
+}
+
+// WithBurst returns r with another burst, unless that is 0.
+func (r Rule) WithBurst(burst time.Duration) Rule {
+	r.Burst = cmp.Or(burst, r.Burst)
+	return r
 }
 
 var entityTypes = []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityClientIDPrefix, kafka.EntityIP}

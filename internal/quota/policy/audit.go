@@ -75,14 +75,16 @@ const (
 	poolParts
 	topicParts
 	quotaParts
+	observedParts
 )
 
 var partKinds = [...]struct{ message, field string }{
-	brokerParts: {"broker total", ""},
-	exemptParts: {"exempt clients", ""},
-	poolParts:   {"pool", "pool"},
-	topicParts:  {"topic rule", "topic"},
-	quotaParts:  {"base quota", "entity"},
+	brokerParts:   {"broker total", ""},
+	exemptParts:   {"exempt clients", ""},
+	poolParts:     {"pool", "pool"},
+	topicParts:    {"topic rule", "topic"},
+	quotaParts:    {"base quota", "entity"},
+	observedParts: {"observed quota", "entity"},
 }
 
 // parts returns the settings of p by kind and name.
@@ -105,7 +107,13 @@ func (p *Policy) parts() (parts [len(partKinds)]map[string]settings) {
 		for key, limit := range limits {
 			s[key] = limit
 		}
+		if burst := p.Bursts[entity]; burst > 0 {
+			s["burst"] = burst.String()
+		}
 		parts[quotaParts][entity.String()] = s
+	}
+	for entity, rates := range p.Observed {
+		parts[observedParts][entity.String()] = budgetSettings(rates)
 	}
 	return parts
 }

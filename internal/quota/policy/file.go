@@ -56,7 +56,7 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	}
 	f.active, f.hash = p, hash
 	f.log.Info("quota policy loaded", zap.String("file", f.path), zap.String("trigger", string(a.Trigger)), zap.String("sha256", hash),
-		zap.Int("quotas", len(p.Quotas)), zap.Int("pools", len(p.Pools)), zap.Int("topic_rules", len(p.Topics)))
+		zap.Int("quotas", p.CountQuotas()), zap.Int("pools", len(p.Pools)), zap.Int("topic_rules", len(p.Topics)))
 	for _, warning := range p.Warnings() {
 		f.log.Warn(warning, zap.String("file", f.path))
 	}
@@ -75,7 +75,7 @@ func (f *File) parse(data []byte, atStart bool) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	what := fmt.Sprintf("%s: a policy with %d pools, %d topic rules and %d quotas", f.path, len(p.Pools), len(p.Topics), len(p.Quotas))
+	what := fmt.Sprintf("%s: a policy with %d pools, %d topic rules and %d quotas", f.path, len(p.Pools), len(p.Topics), p.CountQuotas())
 	return p, f.memory.check(what, f.memory.serving(p))
 }
 

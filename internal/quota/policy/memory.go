@@ -37,7 +37,7 @@ func parsing(data []byte) int64 {
 
 // serving estimates the memory of a broker for an active policy, during a scrape.
 func (m Memory) serving(p *Policy) int64 {
-	bytes := len(p.Pools)*poolBytes + len(p.Topics)*topicBytes + len(p.Quotas)*quotaBytes
+	bytes := len(p.Pools)*poolBytes + len(p.Topics)*topicBytes + p.CountQuotas()*quotaBytes
 	series := 0
 	for _, pool := range p.Pools {
 		bytes += (len(pool.Users) + len(pool.ClientIDs) + len(pool.Topics)) * patternBytes

@@ -140,4 +140,16 @@ func (n node) positive(unit string) float64 {
 }
 
 func (n node) byteRate() float64    { return number(n, tenant.ParseByteRate) }
-func (n node) burst() time.Duration { return value(n, tenant.ParseBurst, 0) }
+func (n node) burst() time.Duration { return value(n, namingValue(tenant.ParseBurst), 0) }
+func (n node) observes() bool       { return value(n, namingValue(tenant.ParseMode), false) }
+
+// namingValue returns a parser whose errors repeat the value.
+func namingValue[T any](parse func(string) (T, error)) func(string) (T, error) {
+	return func(text string) (T, error) {
+		v, err := parse(text)
+		if err != nil {
+			err = fmt.Errorf("%.40q: %w", text, err)
+		}
+		return v, err
+	}
+}

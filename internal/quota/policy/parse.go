@@ -171,7 +171,7 @@ func budgetFields(b *Budget) fields {
 	return fields{
 		"produce": func(v node) { b.Produce = v.byteRate() },
 		"fetch":   func(v node) { b.Fetch = v.byteRate() },
-		"mode":    func(v node) { b.Observe = value(v, tenant.ParseMode, false) },
+		"mode":    func(v node) { b.Observe = v.observes() },
 	}
 }
 

@@ -17,6 +17,7 @@ func (p *parser) quota(n node) {
 		entity   kafka.Entity
 		settings []setting
 		limits   = map[string]float64{}
+		rates    Budget
 	)
 	limit := func(key string, read func(node) float64) func(node) {
 		return func(v node) { limits[key], settings = read(v), append(settings, setting{v, key}) }
@@ -33,6 +34,9 @@ func (p *parser) quota(n node) {
 		"request":    limit(kafka.RequestPercentage, func(v node) float64 { return v.positive("%") }),
 		"mutation":   limit(kafka.ControllerMutationRate, perSecond),
 		"connection": limit(kafka.ConnectionCreationRate, perSecond),
+
+		"mode":  func(v node) { rates.Observe = v.observes() },
+		"burst": func(v node) { rates.Burst = v.burst() },
 	}) {
 		return
 	}
@@ -48,11 +52,38 @@ func (p *parser) quota(n node) {
 			s.fail("%v", err)
 		}
 	}
-	p.requireUnique(n, entity)
-	if p.policy.Quotas == nil {
-		p.policy.Quotas = map[kafka.Entity]map[string]float64{}
+	rates.Produce, rates.Fetch = limits[kafka.ProducerByteRate], limits[kafka.ConsumerByteRate]
+	if len(limits) > 0 && rates != (Budget{}) && rates.Produce == 0 && rates.Fetch == 0 {
+		n.fail("mode and burst concern only produce and fetch, and the entry has neither")
 	}
-	p.policy.Quotas[entity] = limits
+	p.addQuota(n, entity, limits, rates)
+}
+
+// addQuota divides an entry into its observed byte rates and its enforced values.
+func (p *parser) addQuota(n node, entity kafka.Entity, limits map[string]float64, rates Budget) {
+	type observedEntity kafka.Entity
+	switch {
+	case rates.Observe:
+		p.requireUnique(n, observedEntity(entity))
+		put(&p.policy.Observed, entity, rates)
+		delete(limits, kafka.ProducerByteRate)
+		delete(limits, kafka.ConsumerByteRate)
+		if len(limits) == 0 {
+			return
+		}
+		n.warn("mode concerns only produce and fetch, so the entry's other quotas are not observed")
+	case rates.Burst > 0:
+		put(&p.policy.Bursts, entity, rates.Burst)
+	}
+	p.requireUnique(n, entity)
+	put(&p.policy.Quotas, entity, limits)
+}
+
+func put[V any](m *map[kafka.Entity]V, entity kafka.Entity, v V) {
+	if *m == nil {
+		*m = map[kafka.Entity]V{}
+	}
+	(*m)[entity] = v
 }
 
 func namedComponent(component *kafka.EntityName) func(node) {

@@ -83,20 +83,22 @@ func TestNamesAreKeptAsWritten(t *testing.T) {
 
 func TestParserAndSchemaRejectMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"pool: []":                         "pool: unknown key (did you mean pools?)",
-		"pools:":                           "pools: expected a list",
-		"broker: {}":                       "broker: produce or fetch is required",
-		"broker: {produce: 0}":             "broker.produce: must be between",
-		"broker: {produce: 10Mbit}":        "broker.produce: expected bytes per second",
-		"broker: {fetch: 1, mode: dry}":    "broker.mode: expected enforce or observe",
-		"pools: [{name: a}]":               "pools[0]: users or client_ids is required",
-		"pools: [{users: [a]}]":            "pools[0]: name is required",
-		"exempt: {users: []}":              "exempt.users: the list is empty",
-		"exempt: {users: [a*b]}":           `exempt.users[0]: "*" is allowed only at the end`,
-		"topics: [{name: ^a, fetch: 1}]":   "topics[0].name: expected a topic name",
-		"quotas: [{produce: 1}]":           "quotas[0]: user, client_id, ip or",
-		"quotas: [{user: a}]":              "quotas[0]: produce, fetch,",
-		"quotas: [{user: a*, produce: 1}]": "quotas[0].user: quotas do not support prefixes",
+		"pool: []":                                 "pool: unknown key (did you mean pools?)",
+		"pools:":                                   "pools: expected a list",
+		"broker: {}":                               "broker: produce or fetch is required",
+		"broker: {produce: 0}":                     "broker.produce: must be between",
+		"broker: {produce: 10Mbit}":                "broker.produce: expected bytes per second",
+		"broker: {fetch: 1, mode: dry}":            `broker.mode: "dry": expected enforce or observe`,
+		"pools: [{name: a}]":                       "pools[0]: users or client_ids is required",
+		"pools: [{users: [a]}]":                    "pools[0]: name is required",
+		"exempt: {users: []}":                      "exempt.users: the list is empty",
+		"exempt: {users: [a*b]}":                   `exempt.users[0]: "*" is allowed only at the end`,
+		"topics: [{name: ^a, fetch: 1}]":           "topics[0].name: expected a topic name",
+		"quotas: [{produce: 1}]":                   "quotas[0]: user, client_id, ip or",
+		"quotas: [{user: a, fetch: 1, mode: dry}]": `quotas[0].mode: "dry": expected enforce or observe`,
+		"quotas: [{user: a, fetch: 1, burst: 1d}]": `quotas[0].burst: "1d": must be between 100ms and 1h`,
+		"quotas: [{user: a}]":                      "quotas[0]: produce, fetch,",
+		"quotas: [{user: a*, produce: 1}]":         "quotas[0].user: quotas do not support prefixes",
 
 		"quotas: [{user: a, user_default: true, fetch: 1}]":    "quotas[0].user_default: a name and its default",
 		"pools: [{name: a, users: [a], weight: -1}]":           "pools[0].weight: expected a number above zero",
@@ -108,7 +110,7 @@ func TestParserAndSchemaRejectMistakes(t *testing.T) {
 
 		"broker: {produce: 1, burst: 2s}":                     "broker.burst: unknown key",
 		"broker: {fair_budgets: maybe}":                       "broker.fair_budgets: expected true or false",
-		"topics: [{name: a, fetch: 1, burst: 1x}]":            "topics[0].burst: expected a duration",
+		"topics: [{name: a, fetch: 1, burst: 1x}]":            `topics[0].burst: "1x": expected a duration`,
 		"pools: [{name: a, users: [a], burst: 60}]":           "pools[0].burst: expected a duration with a unit",
 		"pools: [{name: a, users: [a], request: 0}]":          "pools[0].request: expected a number above zero",
 		"pools: [{name: a, users: [a], topics: []}]":          "pools[0].topics: the list is empty",
@@ -135,6 +137,10 @@ func TestParseRejectsMalformedFiles(t *testing.T) {
 		"version: 1\nversion: 1":      "p:2: version: duplicate key (first on line 1)",
 		"version: 1\n---\nversion: 1": "p:2: only one YAML document",
 		"version: 1\n\tpools: []":     "p:2: invalid YAML",
+
+		"version: 1\nquotas: [{user: a, request: 5, mode: observe}]":                                        "p:2: quotas[0]: mode and burst concern only produce and fetch",
+		"version: 1\nquotas:\n- {user: a, fetch: 1, mode: observe}\n- {user: a, produce: 1, mode: observe}": "p:4: quotas[1]: already defined on line 3",
+		"version: 1\nquotas:\n- {user: a, fetch: 1, request: 5, mode: observe}\n- {user: a, produce: 1}":    "p:4: quotas[1]: already defined on line 3",
 
 		"version: 1\ntopics:\n- {name: a, fetch: 1}\n- {name: a, fetch: 1}\n- 3": "p:4: topics[1].name: already defined on line 3\np:5: topics[2]: expected keys",
 	} {

@@ -14,7 +14,7 @@ import (
 
 // Policy is the content of a policy file. The zero value limits nothing.
 type Policy struct {
-	Quotas map[kafka.Entity]map[string]float64 // base quotas by Kafka's key
+	BaseQuotas
 	Broker Budget
 	Pools  []Pool
 	Topics []Topic
@@ -26,6 +26,16 @@ type Policy struct {
 
 	Doubts []string // values that may not mean what was typed, with their lines; see Warnings
 }
+
+// BaseQuotas is the list "quotas". An entity can have an enforced entry and an observed one.
+type BaseQuotas struct {
+	Quotas   map[kafka.Entity]map[string]float64 // the enforced values by Kafka's key
+	Bursts   map[kafka.Entity]time.Duration      // of the byte rates in Quotas, if set
+	Observed map[kafka.Entity]Budget
+}
+
+// CountQuotas returns the number of enforced and observed quotas.
+func (q *BaseQuotas) CountQuotas() int { return len(q.Quotas) + len(q.Observed) }
 
 // Budget is a pair of byte rates that several clients share. That of the broker total has no Burst.
 type Budget = tenant.Rates

@@ -59,6 +59,9 @@ func (p *Policy) quotaUsers() (users []Pattern) {
 	for e := range p.Quotas {
 		users = append(users, Pattern(e.User.Name))
 	}
+	for e := range p.Observed {
+		users = append(users, Pattern(e.User.Name))
+	}
 	slices.Sort(users)
 	return slices.Compact(users)
 }

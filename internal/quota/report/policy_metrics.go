@@ -26,7 +26,7 @@ var (
 	sharedRequestsDesc = metric.NewDesc("kaasd_quota_shared_throttled_requests_total",
 		"Requests throttled by the shared limit.", sharedLabels...)
 	excessDesc = metric.NewDesc("kaasd_quota_observed_excess_bytes_total",
-		"Bytes above a shared limit in observe mode.", sharedLabels...)
+		"Bytes above a quota or a shared limit in observe mode.", sharedLabels...)
 
 	shareDesc = metric.NewDesc("kaasd_quota_pool_share_bytes_per_second",
 		"Part of the broker total that the pool may currently use.", shareLabels...)
@@ -45,16 +45,17 @@ var (
 		"Request time above the pool's limit in observe mode.", poolLabels...)
 )
 
-// PolicyCollector exports the shared limits.
+// PolicyCollector exports the shared limits, and the excess of observed quotas.
 type PolicyCollector struct {
 	status func(now time.Time) PolicyStatus
-	pools  *poolSeries // nil if every pool has its own series
+	excess func(now time.Time) []Excess // of observed quotas
+	pools  *poolSeries                  // nil if every pool has its own series
 }
 
 // NewPolicyCollector returns a collector that gives series to maxPools pools (metrics.max.pools),
 // or to all if that is negative.
-func NewPolicyCollector(status func(now time.Time) PolicyStatus, maxPools int) PolicyCollector {
-	c := PolicyCollector{status: status}
+func NewPolicyCollector(status func(now time.Time) PolicyStatus, excess func(now time.Time) []Excess, maxPools int) PolicyCollector {
+	c := PolicyCollector{status: status, excess: excess}
 	if maxPools >= 0 {
 		c.pools = &poolSeries{max: maxPools}
 	}
@@ -71,6 +72,9 @@ func (PolicyCollector) Descs() []*metric.Desc {
 // Gather implements metric.Source.
 func (c PolicyCollector) Gather(out *metric.Table) {
 	now := time.Now()
+	for _, x := range c.excess(now) {
+		out.Counter(excessDesc, float64(x.Bytes), ScopeQuota, x.Name, x.Kind.String())
+	}
 	s := c.status(now)
 	if s.Broker != nil {
 		s.Broker.collect(&row{out: out, scope: ScopeBroker})

@@ -36,7 +36,8 @@ func TestPoolsCompeteForSeries(t *testing.T) {
 		a, b, c := &pools[0].Produce, &pools[1].Produce, &pools[2].Produce
 		pools[0].Name, pools[1].Name, pools[2].Name = "a", "b", "c"
 		reg := metric.NewRegistry()
-		reg.MustRegister(metric.Collector(NewPolicyCollector(func(time.Time) PolicyStatus { return PolicyStatus{Pools: pools} }, 1)))
+		reg.MustRegister(metric.Collector(NewPolicyCollector(func(time.Time) PolicyStatus { return PolicyStatus{Pools: pools} },
+			func(time.Time) []Excess { return nil }, 1)))
 		for _, step := range []struct {
 			name   string
 			change func()

@@ -22,10 +22,10 @@ type AppliedLimit struct {
 	// In a row of several clients or brokers: each has its own limit.
 	PerClient    bool    `json:"per_client,omitempty"`
 	PerBroker    bool    `json:"per_broker,omitempty"`
-	BurstSeconds float64 `json:"burst_seconds,omitempty"` // of a pool or topic rule, unless it is the default
+	BurstSeconds float64 `json:"burst_seconds,omitempty"` // unless it is the default
 }
 
-// SharedResolution lists what the policy applies to a client besides its own quotas.
+// SharedResolution lists what applies to a client besides its enforced quotas.
 type SharedResolution struct {
 	Pool           string         `json:"pool,omitempty"`
 	Stored         bool           `json:"stored,omitempty"`    // Pool is a stored tenant
@@ -63,7 +63,8 @@ type Resolution struct {
 	Enforced bool     `json:"enforced"`
 	Hidden   []Hidden `json:"hidden"`
 
-	ClientIDPrefix string `json:"client_id_prefix,omitempty"` // if Level is for a prefix
+	ClientIDPrefix string  `json:"client_id_prefix,omitempty"` // if Level is for a prefix
+	BurstSeconds   float64 `json:"burst_seconds,omitempty"`    // if a file sets it
 }
 
 // UserOverride returns the value that the Kafka API has set for the user alone, if any.

@@ -51,6 +51,9 @@ const (
 // Allowed returns the units that were not counted as excess.
 func (t *Counter) Allowed() int64 { return t.units.Load() - t.excess.Load() }
 
+// Excess returns the units that were above an observed limit.
+func (t *Counter) Excess() int64 { return t.excess.Load() }
+
 // Count adds units, of which excess were above an observed limit.
 func (t *Counter) Count(units, excess int) {
 	t.units.Add(int64(units))

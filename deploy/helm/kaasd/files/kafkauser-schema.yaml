@@ -45,6 +45,8 @@ properties:
           consumerByteRate: {type: integer, minimum: 0, description: Strimzi's name for consumerMaxByteRatePerBroker.}
           requestPercentage: {type: integer, minimum: 0, description: Request time in percent of one thread.}
           controllerMutationRate: {type: number, minimum: 0, description: Partitions created or deleted per second.}
+          mode: {type: string, enum: [enforce, observe], description: 'observe counts the excess over the byte rates, and throttles nothing.'}
+          burst: {type: string, description: 'How much of the byte rates may be saved up, from 100ms to 1h.'}
   status:
     type: object
     properties:

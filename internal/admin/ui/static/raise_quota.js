@@ -5,8 +5,8 @@
 import { get } from "./api.js";
 import { quotaCommand } from "./commands.js";
 import { h } from "./dom.js";
-import { count, policyFile, printable } from "./format.js";
-import { hint } from "./widgets.js";
+import { count, policyFile, printable, shellQuote } from "./format.js";
+import { command, hint } from "./widgets.js";
 
 /** @typedef {{entity: Entity, limit: number, source?: Source}} Setting a quota, and where it is set */
 
@@ -119,4 +119,19 @@ export async function raiseQuota(row, quota, setting, status) {
       : `In ${policyFile(status)}, raise "${quota}" of its entry under "quotas".`;
   const lasts = status.quota_model === "user" ? "until a restart" : 'until "kaasd quota unset"';
   return [h("p", {}, printable(edit)), hint(`A command sets an override, which hides the file ${lasts}.`), ...steps];
+}
+
+/**
+ * Says how to enforce an observed quota. A command that sets an override would throttle at once.
+ * @param {Entity} entity
+ * @param {Source} source
+ * @param {Status} status
+ * @returns {Child[]}
+ */
+export function enforceQuota({ user = "" }, source, status) {
+  const lead = "It is only observed. When it fits the client's needs, ";
+  const { file = "" } = status.credentials;
+  if (source !== "base") return [hint(`${lead}remove "mode" from its entry under "quotas" in ${policyFile(status)}.`)];
+  if (/^-|[\0\ufffd]/.test(user)) return [hint(`${lead}remove "mode" from the user's "quotas" in ${file}.`)];
+  return [hint(`${lead}enforce it:`), command(`kaasd user set ${shellQuote(user)} --mode enforce --file ${shellQuote(file)}`)];
 }

@@ -1,0 +1,160 @@
+package quota
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
+)
+
+// An observed quota counts the bytes that it would delay, and changes nothing for any client. It has
+// no account, so it hides no enforced quota and takes none of their token buckets. Each owner gets a
+// sharedLimit in observe mode instead, as a pool does.
+
+// observedQuota is one direction of an observed quota in a file.
+type observedQuota struct {
+	entity kafka.Entity
+	rate   float64
+	burst  time.Duration // 0 is the model's
+	source string
+}
+
+// observedLimits holds the token buckets of observed quotas. They are created when a client needs one.
+type observedLimits struct {
+	mu     sync.Mutex // also serializes changes of the buckets' limits
+	limits map[observedKey]*observedLimit
+	series report.ExcessSeries
+}
+
+type observedKey struct {
+	owner kafka.Entity
+	kind  model.Kind
+}
+
+type observedLimit struct {
+	*sharedLimit
+	history report.ExcessHistory
+}
+
+// matchObserved returns the observed quota that would apply to a client if it were enforced. An
+// enforced quota of higher precedence would hide it. One of the same entity does not, because a lower
+// limit is tried beside today's. The caller holds mu.
+func (e *Enforcer) matchObserved(user, clientID string, k model.Kind) (q observedQuota, found bool) {
+	if !e.base.hasObserved {
+		return q, false
+	}
+	var enforced kafka.Entity
+	if by := e.matchClient(user, clientID)[k]; by != nil {
+		enforced = by.owner
+	}
+	for entity := range e.model.EntitiesOf(user, clientID, e.base.observesPrefix || enforced.ClientID.Prefix) {
+		if q, found = e.base.observed(entity, k); found || entity == enforced {
+			break
+		}
+	}
+	return q, found
+}
+
+// bindObserved returns the limit that counts a client's excess, or nil. The caller holds mu.
+func (e *Enforcer) bindObserved(user, clientID string, k model.Kind) *sharedLimit {
+	q, found := e.matchObserved(user, clientID, k)
+	if !found {
+		return nil
+	}
+	o := &e.observer
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	key := observedKey{e.model.OwnerFor(q.entity, user, clientID), k}
+	isFull := len(o.limits)+e.accounts.unconfigured() >= e.options.maxUnconfigured()
+	if o.limits[key] == nil && isFull && model.HasDefault(q.entity) {
+		key.owner = q.entity // the overflow bucket, as in ensureBucket
+	}
+	now := e.ticksOf(time.Now())
+	l, exists := o.limits[key]
+	if !exists {
+		l = &observedLimit{sharedLimit: newSharedLimit(e.meters[k], report.ScopeQuota, key.owner.String(), now)}
+		o.limits[key] = l
+	}
+	l.configure(q.rate, e.model.Rules[k].WithBurst(q.burst).Burst, true, now)
+	if !exists {
+		l.bucket.Backdate(time.Minute) // the request that creates it is charged at its arrival time
+	}
+	return l.sharedLimit
+}
+
+// observe charges n bytes to the client's observed quota, and returns their excess. It must follow
+// a call of c.bucket, which notices a change of the quotas.
+func (c *Client) observe(k model.Kind, n int, now int64) (excess int) {
+	if l := c.observed[k].Load(); l != nil {
+		_, excess = l.charge(n, 0, now)
+	}
+	return excess
+}
+
+// sampleObserved updates the rates of observed quotas, and evicts their token buckets by the rules of sweep.
+func (e *Enforcer) sampleObserved(now int64) {
+	e.mu.RLock()
+	free := e.options.maxUnconfigured() - e.accounts.unconfigured()
+	e.mu.RUnlock()
+	o := &e.observer
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	before, after := len(o.limits), e.options.Idle
+	isCrowded := before >= free*3/4
+	maps.DeleteFunc(o.limits, func(key observedKey, l *observedLimit) bool {
+		l.traffic.Sample(now)
+		idle := l.bucket.Idle(now)
+		evict := idle >= after || isCrowded && idle >= time.Minute
+		if evict {
+			o.series.Drop(l.excess(key.kind))
+		}
+		return evict
+	})
+	if len(o.limits) < before {
+		e.generation.Add(1)
+	}
+}
+
+func (l *observedLimit) excess(k model.Kind) report.Excess {
+	return report.Excess{Name: l.name, Kind: k, Bytes: l.traffic.Excess(), History: &l.history}
+}
+
+// scrapeExcess returns the series of observed quotas.
+func (e *Enforcer) scrapeExcess(now time.Time) []report.Excess {
+	o := &e.observer
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.series.Scrape(e.options.MaxEntities, now, func(yield func(report.Excess) bool) {
+		for key, l := range o.limits {
+			if !yield(l.excess(key.kind)) {
+				return
+			}
+		}
+	})
+}
+
+// observedLimitOf describes a client's observed quota. The result has at most one element.
+func (e *Enforcer) observedLimitOf(user, clientID string, k model.Kind, now int64) []report.AppliedLimit {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	q, found := e.matchObserved(user, clientID, k)
+	if !found {
+		return nil
+	}
+	owner := e.model.OwnerFor(q.entity, user, clientID)
+	limit := report.AppliedLimit{
+		Quota: k.String(), Scope: report.ScopeQuota, Limit: q.rate, Mode: policy.ModeObserve, Source: q.source,
+		Level: e.model.LevelName(e.model.LevelOf(q.entity)), Entity: new(report.NameOf(q.entity)),
+		SharedBy: model.SharedBy(owner), BurstSeconds: q.burst.Seconds(),
+	}
+	e.observer.mu.Lock()
+	defer e.observer.mu.Unlock()
+	if l := e.observer.limits[observedKey{owner, k}]; l != nil {
+		limit.Utilisation = l.traffic.Status(e.clock, now).Rate / q.rate
+	}
+	return []report.AppliedLimit{limit}
+}
