@@ -65,8 +65,7 @@ tests:
           - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: web}
             exp_annotations:
               summary: client web of user crm uses 95% of its produce quota
-              description: >-
-                A client has used over 90% of its quota for 15 minutes. Raise the quota before its load grows.
+              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: KaasdClientDenied
     interval: 1m
@@ -118,8 +117,94 @@ tests:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: request, client_id: loadgen}
             exp_annotations:
               summary: client loadgen uses 96% of its request quota
-              description: >-
-                A client has used over 90% of its quota for 15 minutes. Raise the quota before its load grows.
+              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: each kind of shared limit near its end, but not one that is observed or throttles
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="pool",name="etl",direction="produce"}', values: 0+56400x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="pool",name="etl",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="pool",name="etl",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="topic",name="logs.*",direction="produce"}', values: 0+56400x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="topic",name="logs.*",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="topic",name="logs.*",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="broker",direction="produce"}', values: 0+56400x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="broker",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="broker",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="pool",name="trial",direction="produce"}', values: 0+56400x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="pool",name="trial",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="pool",name="trial",direction="produce"}', values: 0x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="pool",name="full",direction="produce"}', values: 0+60000x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="pool",name="full",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="pool",name="full",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_throttled_seconds_total{instance="a",scope="pool",name="full",direction="produce"}', values: 0+60x40}
+      - {series: 'kaasd_quota_pool_request_seconds_total{instance="a",name="etl"}', values: 0+28.2x40}
+      - {series: 'kaasd_quota_pool_request_limit_ratio{instance="a",name="etl"}', values: 0.5x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="pool",name="etl",direction="request"}', values: 1x40}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: KaasdQuotaNearLimit
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, scope: pool, name: etl, direction: produce}
+            exp_annotations:
+              summary: tenant etl uses 94% of its produce limit
+              description: &nearLimit Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              runbook: docs/alerts.md#kaasdquotanearlimit
+          - exp_labels: {severity: info, instance: a, scope: pool, name: etl, direction: request}
+            exp_annotations:
+              summary: tenant etl uses 94% of its request limit
+              description: *nearLimit
+              runbook: docs/alerts.md#kaasdquotanearlimit
+          - exp_labels: {severity: info, instance: a, scope: topic, name: 'logs.*', direction: produce}
+            exp_annotations:
+              summary: the topic rule logs.* uses 94% of its produce limit
+              description: *nearLimit
+              runbook: docs/alerts.md#kaasdquotanearlimit
+          - exp_labels: {severity: info, instance: a, scope: broker, direction: produce}
+            exp_annotations:
+              summary: the broker uses 94% of its produce limit
+              description: *nearLimit
+              runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: brokers a and b share their limits, but not their totals, and c and d share nothing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_quota_active_buckets{instance="a"}', values: 2x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="pool",name="etl",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="pool",name="etl",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="pool",name="etl",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="a",scope="broker",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="a",scope="broker",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="a",scope="broker",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_entity_bytes_total{instance="a",quota="produce",user="alice"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_entity_limit_bytes_per_second{instance="a",quota="produce",user="alice"}', values: 1000x40}
+      - {series: 'kaasd_cluster_quota_active_buckets{instance="b"}', values: 2x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="b",scope="pool",name="etl",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="b",scope="pool",name="etl",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="b",scope="pool",name="etl",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="b",scope="broker",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="b",scope="broker",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="b",scope="broker",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_entity_bytes_total{instance="b",quota="produce",user="alice"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_entity_limit_bytes_per_second{instance="b",quota="produce",user="alice"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="c",scope="pool",name="ads",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="c",scope="pool",name="ads",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="c",scope="pool",name="ads",direction="produce"}', values: 1x40}
+      - {series: 'kaasd_quota_shared_bytes_total{instance="d",scope="pool",name="ads",direction="produce"}', values: 0+28200x40}
+      - {series: 'kaasd_quota_shared_limit_bytes_per_second{instance="d",scope="pool",name="ads",direction="produce"}', values: 1000x40}
+      - {series: 'kaasd_quota_shared_enforced{instance="d",scope="pool",name="ads",direction="produce"}', values: 1x40}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: KaasdQuotaNearLimit
+        exp_alerts:
+          - exp_labels: {severity: info, scope: pool, name: etl, direction: produce}
+            exp_annotations:
+              summary: tenant etl uses 94% of its produce limit
+              description: *nearLimit
+              runbook: docs/alerts.md#kaasdquotanearlimit
+          - exp_labels: {severity: info, quota: produce, user: alice}
+            exp_annotations:
+              summary: user alice uses 94% of its produce quota
+              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: credentials that do not apply
     interval: 1m

@@ -143,7 +143,7 @@ func TestPoolClosesConnectionsOverItsLimit(t *testing.T) {
 
 func TestPolicyMetricFamilies(t *testing.T) {
 	t.Parallel()
-	b, _ := startWithPolicy(t, "broker: {produce: 1}\npools: [{name: p, users: [a], max_connections: 1}]")
+	b, _ := startWithPolicy(t, "broker: {produce: 1}\npools: [{name: p, users: [a], max_connections: 1, request: 50}]")
 	all := scrape(t, b)
 	var families []string
 	for _, part := range []string{"observed", "policy", "pool", "shared"} {
