@@ -32,6 +32,7 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
 	if err == nil {
 		b.checkStorageLimits()
+		b.warnAboutUnknownUsers(b.credentials.Snapshot())
 	}
 	return err
 }

@@ -78,3 +78,24 @@ func TestDefaultsForCertificates(t *testing.T) {
 		wantWarnings(t, input, c.warnings...)
 	}
 }
+
+func TestTokensAndCertificatesAdmitUnknownUsers(t *testing.T) {
+	certificates := strings.Fields("--listeners=SSL://:1 --tls-cert-file=c --ssl-client-auth=required --tls-client-ca-file=a")
+	for _, c := range []struct {
+		input    []string
+		required string
+		want     bool
+	}{
+		{nil, "", false},
+		{oauthProperties, "", true},
+		{oauthProperties, "certificate", true},
+		{oauthProperties, "bearer-token", false},
+		{certificates, "", true},
+		{certificates, "certificate", false},
+	} {
+		cfg := mustLoad(t, append([]string{"--credentials-required-for=" + c.required}, c.input...)...)
+		if got := cfg.AdmitsUnknownUsers(); got != c.want {
+			t.Errorf("%q with entries for %q: got %t, want %t", c.input, c.required, got, c.want)
+		}
+	}
+}

@@ -65,3 +65,21 @@ func (p *Policy) quotaUsers() (users []Pattern) {
 	slices.Sort(users)
 	return slices.Compact(users)
 }
+
+// UnknownUsers describes each place that names a user who does not exist, as in `"biling" in pool "billing"`.
+// It ignores prefixes, which may well be meant for users that come later.
+func (p *Policy) UnknownUsers(exists func(user string) bool) (unknown []string) {
+	check := func(where string, users []Pattern) {
+		for _, user := range users {
+			if _, isPrefix := user.Prefix(); !isPrefix && user != "" && !exists(string(user)) {
+				unknown = append(unknown, fmt.Sprintf("%q in %s", user, where))
+			}
+		}
+	}
+	for _, pool := range p.Pools {
+		check(fmt.Sprintf("pool %q", pool.Name), pool.Users)
+	}
+	check("exempt", p.Exempt.Users)
+	check("quotas", p.quotaUsers())
+	return unknown
+}
