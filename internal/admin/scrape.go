@@ -18,8 +18,9 @@ import (
 // so that no listing delays them.
 func (s *Server) metrics() http.HandlerFunc {
 	var limiter limit.LogLimiter
+	scrapers := newScrapers()
 	return newGate(s.o.responseBudget()).handler(newBuilder(), func(r *http.Request) reply {
-		families, err := s.deps.Metrics.Gather()
+		families, err := scrapers.gather(s.deps.Metrics, r)
 		if err != nil {
 			if n, ok := limiter.Allow("", "", time.Now()); ok {
 				s.log.Error("some metrics could not be collected", zap.Error(err), limit.Suppressed(n))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
@@ -128,13 +129,17 @@ func (r *Registry) Unregister(c prometheus.Collector) bool {
 }
 
 // Gather implements prometheus.Gatherer. If a Source panics, it returns the other metrics too.
-func (r *Registry) Gather() ([]*dto.MetricFamily, error) {
+func (r *Registry) Gather() ([]*dto.MetricFamily, error) { return r.GatherAfter(time.Time{}) }
+
+// GatherAfter is Gather for a scraper whose last scrape ended at lastScrape; see Table.CounterSince.
+func (r *Registry) GatherAfter(lastScrape time.Time) ([]*dto.MetricFamily, error) {
 	families, err := r.plain.Gather()
 	r.mu.Lock()
 	sources := r.sources
 	r.mu.Unlock()
 	for _, s := range sources {
 		t := s.newTable()
+		t.lastScrape = lastScrape
 		err = errors.Join(err, gather(s, t))
 		for _, f := range t.families {
 			families = append(families, &f.MetricFamily)

@@ -3,6 +3,7 @@ package metric
 import (
 	"slices"
 	"strings"
+	"time"
 	"unique"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -46,6 +47,8 @@ type Table struct {
 	sets     map[labelKey]*labelSet
 	last     *labelSet // consecutive samples often have the same labels
 	pairs    map[[2]string]*dto.LabelPair
+
+	lastScrape time.Time // see Registry.GatherAfter
 
 	gauges    slab[gauge]
 	counters  slab[counter]
@@ -117,6 +120,16 @@ func (t *Table) Counter(d *Desc, value float64, labels ...string) {
 	c.counter.Value = &c.value
 	c.Counter = &c.counter
 	t.add(d, dto.MetricType_COUNTER, &c.Metric, labels)
+}
+
+// CounterSince adds a sample of a counter whose series was first gathered at since. If that was after the scraper's
+// last scrape, the sample is 0, and the next one has the count. Prometheus counts only what a series gains after its
+// first sample, so it would otherwise lose all that a new client did between two scrapes.
+func (t *Table) CounterSince(since time.Time, d *Desc, value float64, labels ...string) {
+	if !t.lastScrape.IsZero() && since.After(t.lastScrape) {
+		value = 0
+	}
+	t.Counter(d, value, labels...)
 }
 
 // Histogram adds a sample of a histogram. buckets holds cumulative counts by upper bound.

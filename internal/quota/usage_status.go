@@ -95,6 +95,7 @@ func (e *Enforcer) scrapeUsage() usage.Scrape {
 	now := e.ticksOf(time.Now())
 	isNearLimit := func(r *clientRecord) bool { return e.utilization(r, now) >= nearLimit }
 	s := e.shared.clients.Scrape(e.options.MaxEntities, isNearLimit, now)
+	s.Start = e.clock.Start
 	s.LastDenied = e.denials.Scrape(e.options.MaxEntities, time.Now())
 	return s
 }

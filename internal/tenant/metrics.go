@@ -76,6 +76,7 @@ func (c *Collector) Show(budgets ...AdminBudget) {
 // tenantSeries is what a Collector remembers about a tenant between scrapes.
 type tenantSeries struct {
 	counter    series.Counter[Counters]
+	since      time.Time // when it first had series
 	rejectedAt time.Time
 	status     Status  // of the current scrape
 	part       float64 // the tenant's largest fraction of any resource or limit, or of time spent waiting
@@ -130,24 +131,30 @@ func (c *Collector) Gather(out *metric.Table) {
 	}
 }
 
+// row is what one pair of labels exports.
+type row struct {
+	Status
+	since time.Time // when the labels were first exported
+}
+
 // rows returns what to export, by the labels pool and user, which two long names can share.
-func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*Status {
-	rows := map[[2]string]*Status{}
+func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*row {
+	rows := map[[2]string]*row{}
 	tenants := map[*account]*tenantSeries{}
 	var users, pools []*tenantSeries
 	for _, a := range c.ledger.liveAccounts() {
 		s := c.ledger.status(a)
 		isPool := s.Name.Pool != ""
-		if s.Name.IsZero() || isPool && c.pools.max < 0 {
-			addRow(rows, s)
-			continue
-		}
 		t := c.tenants[a]
 		if t == nil {
 			t = new(tenantSeries)
 		}
-		t.observe(s, totals, now)
 		tenants[a] = t
+		if s.Name.IsZero() || isPool && c.pools.max < 0 {
+			t.addRow(rows, s, now)
+			continue
+		}
+		t.observe(s, totals, now)
 		if isPool {
 			pools = append(pools, t)
 		} else {
@@ -167,7 +174,7 @@ func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*Status {
 }
 
 // assign adds a row for each tenant that gets series, and one with otherLabels for the rest.
-func (b *seriesBudget) assign(rows map[[2]string]*Status, tenants []*tenantSeries, otherLabels [2]string, now time.Time) {
+func (b *seriesBudget) assign(rows map[[2]string]*row, tenants []*tenantSeries, otherLabels [2]string, now time.Time) {
 	other := Status{}
 	fold := func(t *tenantSeries) {
 		t.hasSeries = false
@@ -181,11 +188,11 @@ func (b *seriesBudget) assign(rows map[[2]string]*Status, tenants []*tenantSerie
 		t.hasSeries = true
 		t.counter.Update(t.status.Counters, true, &b.other)
 		t.status.Counters = t.counter.Own
-		addRow(rows, t.status)
+		t.addRow(rows, t.status, now)
 	}
 	other.Counters = b.other
 	if other != (Status{}) {
-		rows[otherLabels] = &other
+		rows[otherLabels] = &row{Status: other}
 	}
 }
 
@@ -216,15 +223,22 @@ func (t *tenantSeries) rank(now time.Time) float64 {
 	return rank
 }
 
-func addRow(rows map[[2]string]*Status, s Status) {
+func (t *tenantSeries) addRow(rows map[[2]string]*row, s Status, now time.Time) {
+	if t.since.IsZero() {
+		t.since = now
+	}
+	since := t.since
 	pool, user := s.Name.Labels()
 	labels := [2]string{pool, user}
 	if same := rows[labels]; same != nil {
 		s.Used = sum(s.Used, same.Used)
 		s.Limits = sum(s.Limits, same.Limits)
 		s.Counters = s.Counters.Plus(same.Counters)
+		if same.since.Before(since) {
+			since = same.since
+		}
 	}
-	rows[labels] = &s
+	rows[labels] = &row{s, since}
 }
 
 func sum(a, b Amounts) Amounts {
@@ -235,14 +249,14 @@ func sum(a, b Amounts) Amounts {
 }
 
 // collect omits the resources that the tenant does not use, unless they have a limit.
-func (s *Status) collect(out *metric.Table, pool, user string) {
+func (s *row) collect(out *metric.Table, pool, user string) {
 	for r := range NumResources {
 		used, allowed, rejections := s.Used[r], s.Limits[r], s.Counters.Rejections[r]
 		if used == 0 && allowed == 0 && rejections == 0 {
 			continue
 		}
 		out.Gauge(usageDesc, float64(used), pool, user, r.String())
-		out.Counter(rejectionsDesc, float64(rejections), pool, user, r.String())
+		out.CounterSince(s.since, rejectionsDesc, float64(rejections), pool, user, r.String())
 		if allowed > 0 {
 			out.Gauge(limitDesc, float64(allowed), pool, user, r.String())
 		}
@@ -253,17 +267,17 @@ func (s *Status) collect(out *metric.Table, pool, user string) {
 	for cause := range turns.NumCauses {
 		always := cause == turns.ForCPU && user != UnownedLabel
 		if waited := s.Counters.Waited[cause]; waited > 0 || always {
-			out.Counter(waitSecondsDesc, waited.Seconds(), pool, user, cause.String())
+			out.CounterSince(s.since, waitSecondsDesc, waited.Seconds(), pool, user, cause.String())
 		}
 	}
 	for cause := range numWaitCauses {
 		if n := s.Counters.Abandoned[cause]; n > 0 {
-			out.Counter(abandonedDesc, float64(n), pool, user, cause.String())
+			out.CounterSince(s.since, abandonedDesc, float64(n), pool, user, cause.String())
 		}
 	}
 	if user != UnownedLabel {
-		out.Counter(bytesDesc, float64(s.Counters.ProducedBytes), pool, user, "produce")
-		out.Counter(bytesDesc, float64(s.Counters.FetchedBytes), pool, user, "fetch")
-		out.Counter(requestSecondsDesc, s.Counters.RequestTime.Seconds(), pool, user)
+		out.CounterSince(s.since, bytesDesc, float64(s.Counters.ProducedBytes), pool, user, "produce")
+		out.CounterSince(s.since, bytesDesc, float64(s.Counters.FetchedBytes), pool, user, "fetch")
+		out.CounterSince(s.since, requestSecondsDesc, s.Counters.RequestTime.Seconds(), pool, user)
 	}
 }

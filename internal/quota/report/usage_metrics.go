@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metric"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
 )
@@ -53,11 +54,12 @@ func (c UsageCollector) Gather(out *metric.Table) {
 	}
 	for _, l := range slices.SortedFunc(maps.Keys(s.Series), byLabels) {
 		values := s.Series[l]
+		since := s.Start.Add(bucket.ToDuration(values.Since))
 		for k := range model.Kind(model.Directions) {
-			out.Counter(clientBytesDesc, values.Bytes(k), k.String(), l.User, l.ClientID)
-			out.Counter(clientThrottledDesc, values.MutedSeconds(k), k.String(), l.User, l.ClientID)
+			out.CounterSince(since, clientBytesDesc, values.Bytes(k), k.String(), l.User, l.ClientID)
+			out.CounterSince(since, clientThrottledDesc, values.MutedSeconds(k), k.String(), l.User, l.ClientID)
 		}
-		out.Counter(clientRequestsDesc, values.Requests(), l.User, l.ClientID)
+		out.CounterSince(since, clientRequestsDesc, values.Requests(), l.User, l.ClientID)
 		out.Gauge(clientConnectionsDesc, float64(values.Connections), l.User, l.ClientID)
 		if last := values.LastThrottle; !last.At.IsZero() {
 			scope, name := last.Limit.Scope()

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -15,6 +16,7 @@ type clientSeries struct {
 
 	exported, wasNearLimit  bool
 	exportedAt, nearLimitAt int64 // ticks
+	since                   int64 // ticks: when it was first exported, or 0
 }
 
 // To take the series of another client, a client must be this many times as busy.
@@ -69,6 +71,7 @@ func (t *Table[T]) assignSeries(n int, nearLimit func(*Client[T]) bool, now int6
 		if s := &c.Client.series; !s.exported {
 			s.exported = true
 			s.exportedAt = now
+			s.since = cmp.Or(s.since, now)
 		}
 	}
 }
@@ -89,6 +92,7 @@ func (t *Table[T]) report(r *Client[T], now int64) {
 type Scrape struct {
 	Series  map[Key]Values // by label values
 	Records int
+	Start   time.Time // of the ticks
 
 	LastDenied map[DenialKey]time.Time // from Denials.Scrape
 }
@@ -97,6 +101,7 @@ type Scrape struct {
 type Values struct {
 	Connections  int
 	LastThrottle Throttle // only of a client that has its own series
+	Since        int64    // ticks: when the series was first scraped
 	counts       [model.Directions + 1]bucket.Counts
 }
 
@@ -121,7 +126,8 @@ func (t *Table[T]) Scrape(n int, nearLimit func(*Client[T]) bool, now int64) Scr
 	for _, r := range t.records {
 		t.report(r, now)
 		if r.series.exported {
-			s.add(Key{kafka.Label(r.User), kafka.Label(r.ClientID)}, r.open, r.Causes.lastThrottle(now), &r.series.counters)
+			gauges := Values{Connections: r.open, LastThrottle: r.Causes.lastThrottle(now), Since: r.series.since}
+			s.add(Key{kafka.Label(r.User), kafka.Label(r.ClientID)}, gauges, &r.series.counters)
 		}
 	}
 	t.scrapeUsers(&s, n, now)
@@ -132,11 +138,14 @@ func (t *Table[T]) Scrape(n int, nearLimit func(*Client[T]) bool, now int64) Scr
 }
 
 // add adds to a series, because long names can share a label.
-func (s *Scrape) add(labels Key, connections int, last Throttle, counters *[model.Directions + 1]series.Counter[bucket.Counts]) {
-	values := s.Series[labels]
-	values.Connections += connections
-	if last.At.After(values.LastThrottle.At) {
-		values.LastThrottle = last
+func (s *Scrape) add(labels Key, gauges Values, counters *[model.Directions + 1]series.Counter[bucket.Counts]) {
+	values, found := s.Series[labels]
+	values.Connections += gauges.Connections
+	if gauges.LastThrottle.At.After(values.LastThrottle.At) {
+		values.LastThrottle = gauges.LastThrottle
+	}
+	if !found || gauges.Since < values.Since {
+		values.Since = gauges.Since
 	}
 	for i, counter := range counters {
 		values.counts[i] = values.counts[i].Plus(counter.Own)

@@ -17,6 +17,7 @@ type userSeries struct {
 	counters [model.Directions + 1]series.Counter[bucket.Counts]
 	exported bool
 	usedAt   int64 // ticks
+	since    int64 // ticks: when it was first exported, or 0
 }
 
 // weight counts a user that has a series double, so that similar users do not take turns.
@@ -59,7 +60,9 @@ func (t *Table[T]) scrapeUsers(s *Scrape, n int, now int64) {
 	}
 	for _, u := range series.Assign(n, maps.Values(t.users), heaviest, fold) {
 		update(u, true)
-		s.add(Key{kafka.Label(u.name), kafka.OtherLabel}, u.total.Connections, Throttle{}, &u.counters)
+		u.since = cmp.Or(u.since, now)
+		gauges := Values{Connections: u.total.Connections, Since: u.since}
+		s.add(Key{kafka.Label(u.name), kafka.OtherLabel}, gauges, &u.counters)
 	}
 	for name, u := range t.users {
 		u.total.Connections = 0
