@@ -30,7 +30,7 @@ var (
 	requestSecondsDesc = metric.NewDesc("kaasd_tenant_request_seconds_total",
 		"Time that the broker spent on the tenant's requests.", "pool", "user")
 	waitSecondsDesc = metric.NewDesc("kaasd_tenant_wait_seconds_total",
-		"Time in which a request of the tenant waited for the cpu, the disk, the uploads, the downloads or request memory.", resourceLabels...)
+		"Time in which a request of the tenant waited for the cpu, the disk, the uploads, the downloads, request memory or a sync.", resourceLabels...)
 	abandonedDesc = metric.NewDesc("kaasd_tenant_abandoned_requests_total",
 		"Produce requests that were discarded because their client left while they waited for a limit, the store or memory.",
 		"pool", "user", "waited_for")

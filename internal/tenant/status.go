@@ -79,9 +79,14 @@ func (l *Ledger) Tenants() []Status {
 }
 
 // Pool returns one pool without visiting the other tenants, or zero values if it is unknown.
-func (l *Ledger) Pool(name string) Status {
+func (l *Ledger) Pool(name string) Status { return l.statusOf(Name{Pool: name}) }
+
+// User returns the status of a user's clients that are in no pool, or the zero value if it has none.
+func (l *Ledger) User(name string) Status { return l.statusOf(Name{User: name}) }
+
+func (l *Ledger) statusOf(name Name) Status {
 	l.mu.Lock()
-	a := l.accounts[Name{Pool: name}]
+	a := l.accounts[name]
 	l.mu.Unlock()
 	if a == nil {
 		return Status{}

@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/input/bytesize"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -53,6 +54,8 @@ func DescribeThrottle(by stored.ThrottledBy) string {
 	switch by.Scope {
 	case stored.ScopeTenant:
 		text = "the tenant's " + by.Quota + " limit"
+	case stored.ScopePool:
+		text = "a pool's " + by.Quota + " limit"
 	case stored.ScopeBroker:
 		text = "the tenant's " + by.Quota + " share of the broker total"
 	case stored.ScopeTopic:
@@ -67,4 +70,12 @@ func DescribeThrottle(by stored.ThrottledBy) string {
 		text += " (" + by.Level + ")"
 	}
 	return text
+}
+
+// DescribeWait says what a client waits for, as in "waiting 80% for the broker's disk".
+func DescribeWait(w turns.Waiting) string {
+	if w.IsForSync() {
+		return "waiting " + FormatShare(w.Share) + " for sync"
+	}
+	return "waiting " + FormatShare(w.Share) + " for the broker's " + w.What()
 }

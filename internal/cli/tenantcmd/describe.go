@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/input/duration"
 	"kaasd/internal/input/textfile"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/tenant/tenantfile"
@@ -27,9 +29,10 @@ func newTenantDescribe(a *app.App) *cobra.Command {
 	kafka := client.Options{ForStatus: true}
 	c := &cobra.Command{
 		Use:   "describe [NAME]",
-		Short: "show a tenant's use of its limits, its users, and who is throttled",
+		Short: "show the limits of a tenant or of this login, and what slows its clients",
 		Long: `Show a tenant's keys and its status, summed over the brokers. NAME defaults to
-the caller's own tenant.
+the caller's own tenant. A login without one sees its own limits, applications,
+throttles and waits, and nothing of other users. It needs no ACL for that.
 
 A note on stderr says if a tenant without total_retention is heading for its
 max_storage: its current produce rate times the default retention exceeds that
@@ -42,33 +45,59 @@ fair_limit is its fair limit. In a cluster, fair_limit_used is what the tenant
 holds on the broker where it is closest to that limit.`,
 		Args: app.AtMostOne("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return withTenants(a, c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
-				warnAboutTenantFile(a, c.Context(), cluster, args...)
-				t, err := selectTenant(c.Context(), cluster, tenants, args)
-				if err != nil {
-					return err
-				}
-				return describeTenant(a, c.Context(), cluster, t)
-			})
+			cluster, err := a.Connect(c.Context(), kafka)
+			if err != nil {
+				return err
+			}
+			defer cluster.Close()
+			return describe(a, c.Context(), cluster, args)
 		},
 	}
 	app.AddKafkaFlags(c, &kafka)
 	return c
 }
 
-// selectTenant returns the named tenant, or else that of the login.
+// describe shows the named tenant, or else that of the login, or else the login itself.
+func describe(a *app.App, ctx context.Context, cluster *client.Cluster, args []string) error {
+	var own stored.Status
+	if len(args) == 0 {
+		own = tenantadmin.PeekOwnStatus(ctx, cluster)
+	}
+	if own.User != "" && !own.SeesTenants { // asking for the tenants would be logged as a denial
+		return describeUser(a, ctx, cluster)
+	}
+	tenants, err := tenantadmin.Load(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	warnAboutTenantFile(a, ctx, cluster, args...)
+	t, err := selectTenant(ctx, cluster, tenants, args)
+	switch {
+	case err != nil:
+		return err
+	case t != nil:
+		return describeTenant(a, ctx, cluster, t)
+	case own.User == "":
+		return exit.Usagef("missing NAME: this login has no tenant of its own (see kaasd tenant list)")
+	case len(tenants) > 0:
+		a.Note("note: this login has no tenant of its own (name one of kaasd tenant list to see that)")
+	}
+	return describeUser(a, ctx, cluster)
+}
+
+// selectTenant returns the named tenant, or else that of the login, which may be nil.
 func selectTenant(ctx context.Context, cluster *client.Cluster, tenants tenantadmin.Tenants, args []string) (*stored.Tenant, error) {
 	if len(args) > 0 {
 		return tenants.Get(args[0])
 	}
 	login, err := tenants.Login(ctx, cluster)
-	if err != nil {
-		return nil, err
+	return login.Default(), err
+}
+
+func warnAboutMissingBrokers(a *app.App, s tenantadmin.Status) {
+	for _, warning := range s.Warnings {
+		a.Note("warning: the sums are incomplete: %v", warning)
 	}
-	if t := login.Default(); t != nil {
-		return t, nil
-	}
-	return nil, exit.Usagef("missing NAME: this login has no tenant of its own (see kaasd tenant list)")
 }
 
 func describeTenant(a *app.App, ctx context.Context, cluster *client.Cluster, t *stored.Tenant) error {
@@ -76,9 +105,7 @@ func describeTenant(a *app.App, ctx context.Context, cluster *client.Cluster, t 
 	if err != nil {
 		return err
 	}
-	for _, warning := range status.Warnings {
-		a.Note("warning: the sums are incomplete: %v", warning)
-	}
+	warnAboutMissingBrokers(a, status)
 	file := compareWithFile(a, ctx, cluster, t.Name)[t.Name]
 	if a.WantsJSON() {
 		result := map[string]any{"tenant": tenantfile.Entry(t), "status": status}
@@ -107,12 +134,7 @@ func noteForecast(a *app.App, t *stored.Tenant, f *tenantadmin.Forecast) {
 func printTenantStatus(a *app.App, t *stored.Tenant, s tenantadmin.Status) {
 	a.PrintLine("tenant %s, on %s", t.Name, output.Count(len(s.Brokers), "broker", "brokers"))
 	printTenantKeys(a, t)
-	for _, rows := range [][][]string{tenantLimitRows(t, s), tenantUserRows(t, s), tenantApplicationRows(s)} {
-		if len(rows) > 1 {
-			a.PrintLine("")
-			output.Table(a.Out, "", rows)
-		}
-	}
+	printTables(a, tenantLimitRows(t, s), tenantUserRows(t, s), tenantApplicationRows(s))
 	if s.OmittedUsers > 0 || s.OmittedApplications > 0 {
 		a.PrintLine("not shown: at least %d users and %d applications", s.OmittedUsers, s.OmittedApplications)
 	}
@@ -124,6 +146,25 @@ func printTenantStatus(a *app.App, t *stored.Tenant, s tenantadmin.Status) {
 				a.PrintLine("to limit it: %s", command)
 			}
 		}
+	}
+	printWaitRemedy(a, s)
+}
+
+// printTables prints the tables that have more than a header.
+func printTables(a *app.App, tables ...[][]string) {
+	for _, rows := range tables {
+		if len(rows) > 1 {
+			a.PrintLine("")
+			output.Table(a.Out, "", rows)
+		}
+	}
+}
+
+func printWaitRemedy(a *app.App, s tenantadmin.Status) {
+	waitsForSync := func(app stored.ApplicationStatus) bool { return app.Waiting.IsForSync() }
+	if s.Waiting.IsForSync() || slices.ContainsFunc(s.Applications, waitsForSync) {
+		a.PrintLine("")
+		a.PrintLine("sync: %s", turns.SyncRemedy)
 	}
 }
 
@@ -233,7 +274,7 @@ func tenantApplicationRows(s tenantadmin.Status) [][]string {
 			state = append(state, lastThrottled(*a.LastThrottledAt))
 		}
 		if w := a.Waiting; w.Share > 0 {
-			state = append(state, "waiting "+app.FormatShare(w.Share)+" for the broker's "+w.What())
+			state = append(state, app.DescribeWait(w))
 		}
 		rows = append(rows, []string{
 			applicationName(a.Application), a.User, strconv.Itoa(a.Clients),

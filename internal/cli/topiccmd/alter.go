@@ -89,6 +89,7 @@ func (t *topicAlter) run(c *cobra.Command, args []string) error {
 	}
 	t.noteEffects(ctx, cluster, name, changes)
 	t.noteEndedExemption(ctx, cluster, name, changes)
+	noteFlushConfigs(t.App, ctx, cluster, configs)
 	apply, err := t.approveChanges(cluster, name, changes)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
@@ -60,6 +61,15 @@ func (t *topicAlter) noteEffects(ctx context.Context, cluster *client.Cluster, n
 	}
 	if bytes, ok := limit("retention.bytes"); ok {
 		t.noteExcess(ctx, cluster, partitions, bytes)
+	}
+}
+
+// noteFlushConfigs says if the configs try to save syncs, as they would on Kafka, and cannot.
+func noteFlushConfigs(a *app.App, ctx context.Context, cluster *client.Cluster, configs client.Configs) {
+	keys := slices.DeleteFunc([]string{"flush.messages", "flush.ms"}, func(key string) bool { return configs[key] == nil })
+	if len(keys) > 0 && tenantadmin.PeekOwnStatus(ctx, cluster).SyncsAlways {
+		a.Note("note: setting %s does not make a topic faster: with log.flush=always, the broker syncs every write "+
+			"before it acknowledges it (let producers batch more, or send without waiting)", strings.Join(keys, " and "))
 	}
 }
 

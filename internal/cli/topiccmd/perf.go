@@ -19,17 +19,25 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/perf"
+	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/input/bytesize"
+	"kaasd/internal/limit/turns"
+	"kaasd/internal/quota/usage"
 )
 
 const (
 	maxPerfBytes = 1 << 50
 	maxPerfBatch = 64 << 20
-	perfHelp     = `
+	// minReportedWait is the shortest run in which a client can have waited long enough for the broker to report it.
+	minReportedWait = 500 * time.Millisecond
+	statusTimeout   = 3 * time.Second
+
+	perfHelp = `
 
 Progress goes to stderr and the total to stdout. Sizes count record keys and
 values. Quotas also count protocol headers, so a throttled rate is slightly below
-its quota.`
+its quota. If nothing has throttled the run, a note names what kaasd has made it
+wait for, such as the sync of its writes.`
 )
 
 // NewPerf returns the command "kaasd perf".
@@ -107,8 +115,13 @@ func (p *perfCommand) run(c *cobra.Command, _ []string) error {
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	p.options.Progress = p.printProgress
+	var clientID string
 	stats, err := p.load.Run(ctx, func(ctx context.Context, opts ...kgo.Opt) (*client.Cluster, error) {
-		return p.Connect(ctx, p.kafka, opts...)
+		cluster, err := p.Connect(ctx, p.kafka, opts...)
+		if err == nil {
+			clientID, _ = cluster.Client.OptValue(kgo.ClientID).(string)
+		}
+		return cluster, err
 	})
 	if err != nil && stats.Records == 0 {
 		return err
@@ -117,7 +130,35 @@ func (p *perfCommand) run(c *cobra.Command, _ []string) error {
 		p.Note("note: the total leaves out %s without an acknowledgement, which may be stored too",
 			output.Count(int(stats.Unacknowledged), "record", "records"))
 	}
-	return errors.Join(err, p.printTotal(stats))
+	err = errors.Join(err, p.printTotal(stats))
+	if stats.Throttled == 0 && stats.Elapsed >= minReportedWait {
+		p.noteWait(c.Context(), clientID)
+	}
+	return err
+}
+
+// noteWait says what the broker has made the client wait for. Other brokers than kaasd report nothing.
+func (p *perfCommand) noteWait(ctx context.Context, clientID string) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	options := p.KafkaOptions(p.kafka)
+	options.ForStatus = true
+	options.Warnf = func(string, ...any) {} // the run has printed them
+	cluster, err := client.Connect(ctx, options)
+	if err != nil {
+		return
+	}
+	defer cluster.Close()
+	status, _ := tenantadmin.OwnStatus(ctx, cluster)
+	for _, a := range status.Applications {
+		if a.Application != usage.Application(clientID) || a.Waiting.Share == 0 {
+			continue
+		}
+		p.Note("note: in the last %.0f s, this client was %s", status.WindowSeconds, app.DescribeWait(a.Waiting))
+		if a.Waiting.IsForSync() {
+			p.Note("note: %s", turns.SyncRemedy)
+		}
+	}
 }
 
 func (p *perfCommand) printProgress(total, last perf.Stats) {

@@ -148,6 +148,7 @@ func (t *topicCommand) create(c *cobra.Command, names []string) error {
 		return err
 	}
 	defer cluster.Close()
+	noteFlushConfigs(t.App, c.Context(), cluster, configs)
 	// If a limit leaves room for only some of the topics, the first ones must get it.
 	limit := 1
 	shape := client.Topic{Partitions: t.partitions, Replicas: t.replicas}

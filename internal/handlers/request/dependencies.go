@@ -53,6 +53,8 @@ type Dependencies struct {
 	Sessions iter.Seq2[server.Session, time.Time]
 	// TenantStatus returns the status of a stored tenant on this broker. It may be nil.
 	TenantStatus func(name string) stored.Status
+	// UserStatus returns the status of one user on this broker. It may be nil.
+	UserStatus func(user string) stored.Status
 	// TenantFile is nil without tenants.file.
 	TenantFile *tenantfile.Applier
 	// CloseSessions closes the connections whose sessions match.

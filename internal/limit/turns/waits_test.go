@@ -65,3 +65,26 @@ func TestMemoryIsNamedOnlyIfNoOtherWaitExplainsIt(t *testing.T) {
 		})
 	}
 }
+
+func TestSyncIsNamedFromATenthUnlessAResourceIsSaturated(t *testing.T) {
+	for _, tt := range []struct {
+		sync, disk time.Duration // of 11 s
+		want       string
+	}{
+		{time.Second, 0, ""},
+		{1200 * time.Millisecond, 0, "sync"},
+		{10 * time.Second, 4 * time.Second, "sync"},
+		{10 * time.Second, 6 * time.Second, "disk"},
+		{time.Second, 600 * time.Millisecond, "disk"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var waits Waits
+			time.AfterFunc(tt.sync, waits.Begin(ForSync).End)
+			time.AfterFunc(tt.disk, waits.Begin(ForDisk).End)
+			time.Sleep(11 * time.Second)
+			if got := waits.Longest(); got.For != tt.want {
+				t.Errorf("%v for syncs and %v for the disk: got %+v, want %q", tt.sync, tt.disk, got, tt.want)
+			}
+		})
+	}
+}

@@ -4,6 +4,7 @@ package usage
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -38,6 +39,8 @@ type Client[T any] struct {
 	flushed  [model.Directions]int64 // bytes already added to recent and to the peaks
 	recent   float64                 // bytes, multiplied by recentDecay each second
 	series   clientSeries
+
+	previous, next *Client[T] // of the same user
 }
 
 // recentDecay halves a value in five minutes.
@@ -57,6 +60,7 @@ type Table[T any] struct {
 	OnEvict func(*Client[T]) // called for each record that leaves the table; may be nil
 
 	records      map[Key]*Client[T]
+	firstOfUser  map[string]*Client[T]
 	disconnected int // records without a connection
 	capacity     int // the maximum of disconnected
 
@@ -71,12 +75,47 @@ type Table[T any] struct {
 func NewTable[T any](capacity int) *Table[T] {
 	return &Table[T]{
 		records: map[Key]*Client[T]{}, users: map[string]*userSeries{}, capacity: capacity,
-		userPeaks: newPeakTable(capacity), clientPeaks: newPeakTable(capacity), applicationPeaks: newPeakTable(capacity),
+		firstOfUser: map[string]*Client[T]{},
+		userPeaks:   newPeakTable(capacity), clientPeaks: newPeakTable(capacity), applicationPeaks: newPeakTable(capacity),
 	}
 }
 
 // All yields the records in no order.
 func (t *Table[T]) All(yield func(*Client[T]) bool) { maps.Values(t.records)(yield) }
+
+// OfUser yields the records of one user in no order, and visits no others.
+func (t *Table[T]) OfUser(user string) iter.Seq[*Client[T]] {
+	return func(yield func(*Client[T]) bool) {
+		for r := t.firstOfUser[user]; r != nil && yield(r); {
+			r = r.next
+		}
+	}
+}
+
+func (t *Table[T]) insert(r *Client[T]) {
+	t.records[r.Key] = r
+	r.next = t.firstOfUser[r.User]
+	if r.next != nil {
+		r.next.previous = r
+	}
+	t.firstOfUser[r.User] = r
+}
+
+func (t *Table[T]) remove(r *Client[T]) {
+	delete(t.records, r.Key)
+	if r.next != nil {
+		r.next.previous = r.previous
+	}
+	switch {
+	case r.previous != nil:
+		r.previous.next = r.next
+	case r.next != nil:
+		t.firstOfUser[r.User] = r.next
+	default:
+		delete(t.firstOfUser, r.User)
+	}
+	r.previous, r.next = nil, nil
+}
 
 // Evicted returns the sum of the evicted records.
 func (t *Table[T]) Evicted() *Client[T] { return &t.other }
@@ -88,7 +127,7 @@ func (t *Table[T]) Connect(key Key) (r *Client[T], created bool) {
 	case r == nil:
 		created = true
 		r = &Client[T]{Key: key, Application: Application(key.ClientID)}
-		t.records[key] = r
+		t.insert(r)
 	case r.open == 0:
 		t.disconnected--
 	}
@@ -138,7 +177,7 @@ func (t *Table[T]) evict(r *Client[T], now int64) {
 	for i, counter := range r.counters() {
 		t.other.counters()[i].absorb(counter, now)
 	}
-	delete(t.records, r.Key)
+	t.remove(r)
 	t.disconnected--
 	if t.OnEvict != nil {
 		t.OnEvict(r)

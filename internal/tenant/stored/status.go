@@ -28,6 +28,12 @@ type Status struct {
 	// TotalRetention is set if the tenant has one. Combine it with Plus.
 	TotalRetention *RetentionStatus `json:"total_retention,omitempty"`
 
+	// These are set only in the value of UserStatusConfig, which describes one user and has no Rates.
+	User        string        `json:"user,omitempty"`
+	Limits      []LimitStatus `json:"limits,omitempty"`       // take each once
+	SeesTenants bool          `json:"sees_tenants,omitempty"` // it is a member of one, or may describe them all
+	SyncsAlways bool          `json:"syncs_always,omitempty"` // the broker is a single node with log.flush=always
+
 	// ShareGroups are those that this broker coordinates and the client may describe. The ones with the
 	// fewest failed records are left out if the list is too long.
 	ShareGroups []ShareGroupStatus `json:"share_groups,omitempty"`
@@ -133,6 +139,7 @@ type ApplicationStatus struct {
 // The values of ThrottledBy.Scope.
 const (
 	ScopeTenant = "tenant" // the tenant's own key
+	ScopePool   = "pool"   // in a user's status: its pool
 	ScopeQuota  = "quota"  // a client quota of the user or application
 	ScopeBroker = "broker" // the tenant's share of the broker total
 	ScopeTopic  = "topic"  // a topic rule of the policy file
@@ -147,6 +154,14 @@ type ThrottledBy struct {
 	Level string  `json:"level,omitempty"` // for ScopeQuota: the kind of entity that has the quota
 }
 
+// LimitStatus is a limit on a byte rate of one of a user's applications.
+type LimitStatus struct {
+	ThrottledBy
+	ClientID  string `json:"client_id,omitempty"` // or a prefix with "*", if a quota is only for that
+	Observed  bool   `json:"observed,omitempty"`
+	PerBroker bool   `json:"per_broker,omitempty"`
+}
+
 // Encode returns s as JSON that fits into a Kafka string. It shortens long names, and omits
 // as many users and applications from the ends of their lists as it must.
 func (s Status) Encode() string {
@@ -159,6 +174,8 @@ func (s Status) Encode() string {
 		applications[i].User = kafka.TruncateName(applications[i].User)
 		applications[i].Application = kafka.TruncateName(applications[i].Application)
 	}
+	s.User = kafka.TruncateName(s.User)
+	s.Limits, _ = entriesWithin(s.Limits, maxStatusBytes/4)
 	s.Rates = append([]RateStatus{}, s.Rates...)
 	for i, rate := range s.Rates {
 		if h := rate.UsedMostBy; h != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"kaasd/internal/cli/output"
+	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 )
@@ -29,7 +30,7 @@ func rejectedRows(applications []report.ClientUsage) (rows []RejectedRow) {
 	return rows
 }
 
-// problemLines says who is rejected, and who uses up a shared limit.
+// problemLines says who is rejected, who uses up a shared limit, and what helps against a wait for syncs.
 func (r Report) problemLines() (lines []string) {
 	for _, row := range r.Rejected[:min(len(r.Rejected), maxProblems)] {
 		reason := cmp.Or(row.Rejection.Message, row.Rejection.Error)
@@ -49,6 +50,9 @@ func (r Report) problemLines() (lines []string) {
 			continue
 		}
 		lines = append(lines, line+". To limit it:", "  "+output.Printable(h.Command))
+	}
+	if slices.ContainsFunc(r.Clients, func(c Row) bool { return c.Waiting.IsForSync() }) {
+		lines = append(lines, "sync: "+turns.SyncRemedy)
 	}
 	return lines
 }
