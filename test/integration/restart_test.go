@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"testing"
 	"time"
@@ -36,7 +38,12 @@ func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, re
 		b := start(t, withDataDir(dir))
 		test(t, b, func() *brokertest.Broker {
 			next := t.TempDir()
-			if err := os.CopyFS(next, os.DirFS(dir)); err != nil {
+			err := os.CopyFS(next, os.DirFS(dir))
+			for tries := 0; errors.Is(err, fs.ErrNotExist) && tries < 10; tries++ { // the broker has renamed a file
+				next = t.TempDir()
+				err = os.CopyFS(next, os.DirFS(dir))
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
 			b.Stop()
