@@ -50,7 +50,7 @@ func TestConcurrentAltersOnTwoEnforcersKeepBothKeys(t *testing.T) {
 	enforcers := map[string]*quota.Enforcer{}
 	for _, key := range []string{kafka.ConsumerByteRate, kafka.ProducerByteRate} {
 		enforcers[key] = quota.New(model.Kafka(model.DefaultWindows()), quota.DefaultOptions(), zap.NewNop(), nil)
-		followQuotas(enforcers[key], store)
+		followQuotas(enforcers[key], quotaStore{store, singleNode{}})
 	}
 	for _, remove := range []bool{false, true} {
 		var wg sync.WaitGroup

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // encodePayload encodes changes for the shared log. Each takes one line: its kind, a
@@ -66,7 +65,7 @@ func (m *Image) withPayloads(payloads [][]byte, reset bool) (*Image, error) {
 func (d *Draft) continueFrom(old *Image) {
 	d.topicsVersion, d.aclsVersion, d.scramVersion = old.topicsVersion+1, old.aclsVersion+1, old.scramVersion+1
 	for e, before := range old.quotas.all() {
-		if q, ok := d.quotas.get(e); ok && q.address == before.address && slices.Equal(q.values, before.values) {
+		if q, ok := d.quotas.get(e); ok && q.equal(before) {
 			d.quotas.put(e, before)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/quota/model"
 )
 
-// QuotaSet replaces all quota overrides of an entity. Empty Values removes them. Unknown
+// QuotaSet replaces all quota overrides of an entity. One without values removes them. Unknown
 // keys are preserved but have no effect. A new entity type needs a new record kind.
 type QuotaSet struct {
 	User     *quotaPart         `json:"user,omitempty"`
@@ -25,13 +25,25 @@ type QuotaSet struct {
 	Values   map[string]float64 `json:"values,omitempty"` // by quota key, in the key's unit
 	// Address is what the name of an ip entity resolved to when it was set.
 	Address netip.Addr `json:"address,omitzero"`
+	// Expiring needs data directory 8 or cluster version 7.
+	Expiring []expiringQuota `json:"expiring,omitempty"`
 }
 
 // PrefixQuotaSet is QuotaSet for an entity with a client ID prefix.
 type PrefixQuotaSet struct {
-	User   *quotaPart         `json:"user,omitempty"`
-	Prefix Name               `json:"clientIdPrefix"`
-	Values map[string]float64 `json:"values,omitempty"`
+	User     *quotaPart         `json:"user,omitempty"`
+	Prefix   Name               `json:"clientIdPrefix"`
+	Values   map[string]float64 `json:"values,omitempty"`
+	Expiring []expiringQuota    `json:"expiring,omitempty"`
+}
+
+// expiringQuota is the stored form of a model.Expiring.
+type expiringQuota struct {
+	Key   string  `json:"key"`
+	Value float64 `json:"value"`
+	By    Name    `json:"by"`
+	Start int64   `json:"start"` // Unix milliseconds
+	End   int64   `json:"end"`
 }
 
 // quotaPart is a component of an entity: the default, or a name.
@@ -42,17 +54,23 @@ type quotaPart struct {
 
 // Quota holds the overrides of one entity.
 type Quota struct {
-	Entity  kafka.Entity
-	Values  map[string]float64
-	Address netip.Addr // valid only for a named ip entity
+	Entity   kafka.Entity
+	Values   map[string]float64
+	Address  netip.Addr // valid only for a named ip entity
+	Expiring []model.Expiring
 }
 
 // packedQuota is the compact form of a Quota in an image: a sorted slice with interned
 // keys. Even a small map takes about 256 bytes, and there can be tens of thousands of
 // quotas.
 type packedQuota struct {
-	values  []quotaValue
-	address netip.Addr
+	values   []quotaValue
+	address  netip.Addr
+	expiring []expiringQuota
+}
+
+func (q *packedQuota) equal(o *packedQuota) bool {
+	return q.address == o.address && slices.Equal(q.values, o.values) && slices.Equal(q.expiring, o.expiring)
 }
 
 type quotaValue struct {
@@ -60,8 +78,8 @@ type quotaValue struct {
 	value float64
 }
 
-func packQuota(values map[string]float64, address netip.Addr) *packedQuota {
-	q := &packedQuota{values: make([]quotaValue, 0, len(values)), address: address}
+func packQuota(values map[string]float64, address netip.Addr, expiring []expiringQuota) *packedQuota {
+	q := &packedQuota{values: make([]quotaValue, 0, len(values)), address: address, expiring: expiring}
 	for key, v := range values {
 		q.values = append(q.values, quotaValue{unique.Make(key).Value(), v})
 	}
@@ -74,18 +92,28 @@ func (q *packedQuota) unpack(e kafka.Entity) Quota {
 	for _, v := range q.values {
 		values[v.key] = v.value
 	}
-	return Quota{Entity: e, Values: values, Address: q.address}
+	unpacked := Quota{Entity: e, Values: values, Address: q.address}
+	for _, x := range q.expiring {
+		unpacked.Expiring = append(unpacked.Expiring, model.Expiring{Key: x.Key, Value: x.Value, By: string(x.By), Start: x.Start, End: x.End})
+	}
+	return unpacked
 }
 
 func (QuotaSet) kind() string       { return "QuotaSet" }
 func (PrefixQuotaSet) kind() string { return "PrefixQuotaSet" }
 
-// NewQuotaSet returns the change that replaces the quotas of e with a copy of values.
-func NewQuotaSet(e kafka.Entity, values map[string]float64, address netip.Addr) Change {
-	if e.ClientID.Prefix {
-		return PrefixQuotaSet{User: partOf(e.User), Prefix: Name(e.ClientID.Name), Values: maps.Clone(values)}
+// NewQuotaSet returns the change that replaces the quotas of e with a copy of values and expiring.
+func NewQuotaSet(e kafka.Entity, values map[string]float64, address netip.Addr, expiring ...model.Expiring) Change {
+	var stored []expiringQuota
+	for _, x := range expiring {
+		stored = append(stored, expiringQuota{Key: x.Key, Value: x.Value, By: Name(x.By), Start: x.Start, End: x.End})
 	}
-	return QuotaSet{User: partOf(e.User), ClientID: partOf(e.ClientID), IP: partOf(e.IP), Values: maps.Clone(values), Address: address}
+	if e.ClientID.Prefix {
+		return PrefixQuotaSet{User: partOf(e.User), Prefix: Name(e.ClientID.Name), Values: maps.Clone(values), Expiring: stored}
+	}
+	return QuotaSet{
+		User: partOf(e.User), ClientID: partOf(e.ClientID), IP: partOf(e.IP), Values: maps.Clone(values), Address: address, Expiring: stored,
+	}
 }
 
 func partOf(n kafka.EntityName) *quotaPart {
@@ -104,7 +132,7 @@ func (p *quotaPart) entityName() kafka.EntityName {
 
 func (c QuotaSet) apply(d *Draft) error {
 	e := kafka.Entity{User: c.User.entityName(), ClientID: c.ClientID.entityName(), IP: c.IP.entityName()}
-	return d.setQuota(e, c.Values, c.Address)
+	return d.setQuota(e, c.Values, c.Address, c.Expiring)
 }
 
 func (c PrefixQuotaSet) apply(d *Draft) error {
@@ -112,23 +140,38 @@ func (c PrefixQuotaSet) apply(d *Draft) error {
 		return fmt.Errorf("a client ID prefix of %d bytes exceeds the maximum of %d", len(c.Prefix), model.MaxPrefix)
 	}
 	e := kafka.Entity{User: c.User.entityName(), ClientID: kafka.Prefixed(string(c.Prefix))}
-	return d.setQuota(e, c.Values, netip.Addr{})
+	return d.setQuota(e, c.Values, netip.Addr{}, c.Expiring)
 }
 
-func (d *Draft) setQuota(e kafka.Entity, values map[string]float64, address netip.Addr) error {
+func (d *Draft) setQuota(e kafka.Entity, values map[string]float64, address netip.Addr, expiring []expiringQuota) error {
 	if err := checkQuotaEntity(e); err != nil {
 		return err
 	}
 	for key, v := range values {
-		if !(v > 0) || math.IsInf(v, 0) {
-			return fmt.Errorf("invalid quota %s=%v for %s: it must be finite and above zero", key, v, e)
+		if err := checkQuotaValue(e, key, v); err != nil {
+			return err
 		}
 	}
-	if len(values) == 0 {
+	for _, x := range expiring {
+		if err := checkQuotaValue(e, x.Key, x.Value); err != nil {
+			return err
+		}
+		if x.Start < 0 || x.End <= x.Start {
+			return fmt.Errorf("invalid expiring quota %s for %s: it lasts from %d to %d", x.Key, e, x.Start, x.End)
+		}
+	}
+	if len(values) == 0 && len(expiring) == 0 {
 		d.quotas.remove(e)
 		return nil
 	}
-	d.quotas.put(e, packQuota(values, address))
+	d.quotas.put(e, packQuota(values, address, expiring))
+	return nil
+}
+
+func checkQuotaValue(e kafka.Entity, key string, v float64) error {
+	if !(v > 0) || math.IsInf(v, 0) {
+		return fmt.Errorf("invalid quota %s=%v for %s: it must be finite and above zero", key, v, e)
+	}
 	return nil
 }
 
@@ -183,7 +226,14 @@ func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
 	}
 }
 
-// QuotaCount returns the number of entities with stored quotas.
-func (m *Image) QuotaCount() int { return m.quotas.size() }
+// QuotaCount returns the number of entities with stored quotas that last.
+func (m *Image) QuotaCount() (n int) {
+	for _, q := range m.quotas.all() {
+		if len(q.values) > 0 {
+			n++
+		}
+	}
+	return n
+}
 
 func hashEntity(e kafka.Entity) uint8 { return uint8(maphash.Comparable(seed, e)) }

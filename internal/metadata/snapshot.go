@@ -54,7 +54,7 @@ func (m *Image) snapshotChanges() []Change {
 		changes = append(changes, NewACLCreated(a))
 	}
 	for q := range m.Quotas() {
-		changes = append(changes, NewQuotaSet(q.Entity, q.Values, q.Address))
+		changes = append(changes, NewQuotaSet(q.Entity, q.Values, q.Address, q.Expiring...))
 	}
 	changes = append(changes, m.tenantChanges()...)
 	if m.features.Changes > 0 {

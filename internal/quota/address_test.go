@@ -121,7 +121,7 @@ func TestIPAliases(t *testing.T) {
 func TestStoredHostNameAfterDNSChange(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
 	e.lookup = fakeLookup
-	e.Apply(e.clock.Start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, model.Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
+	e.Apply(e.clock.Start, []Setting{{Entity: kafka.Entity{IP: kafka.Named("gone.example")}, Limits: model.Limits{key: 5}, Address: netip.MustParseAddr("10.0.0.9")}})
 	setQuota(t, e, "ip=gone.example", key, 7)
 	if by := e.matchAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[model.Connection] != 7 {
 		t.Errorf("got %v", by)
@@ -130,7 +130,7 @@ func TestStoredHostNameAfterDNSChange(t *testing.T) {
 	if len(e.configuredEntities())+len(e.aliases) != 0 {
 		t.Error("the quota was not removed")
 	}
-	e.Apply(e.clock.Start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, model.Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
+	e.Apply(e.clock.Start, []Setting{{Entity: kafka.Entity{IP: kafka.Named("moved.example")}, Limits: model.Limits{key: 5}, Address: netip.MustParseAddr("10.0.0.1")}})
 	setQuota(t, e, "ip=moved.example", key, 6)
 	if e.matchAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.matchAddress(netip.MustParseAddr("10.0.0.7")) == nil {
 		t.Error("the limit did not move")

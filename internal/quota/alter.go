@@ -27,6 +27,10 @@ type Result struct {
 	Err        *kafka.Error
 	Old, New   model.Limits // effective quotas before and after; nil if rejected
 
+	End          time.Time // of the values that were set, if they expire
+	Ended        []string  // the keys whose expiring value was removed or replaced
+	OnlyExpiring bool      // no lasting value was concerned
+
 	// Mistake is set if the change gives a quota to a name that probably matches no client.
 	Mistake string
 	// KeptByFile names the file whose quotas still apply, although the change has asked to remove them.
@@ -44,9 +48,13 @@ type change struct {
 	ops     []model.Op
 	entries int // request entries that name the entity
 
+	lifetime time.Duration // of the values that ops set; 0 if they last
+	author   string
+
 	// Set by plan.
-	stored, next model.Limits // the override before and after
-	touched      int          // values set or removed
+	stored, next           model.Limits // the override before and after
+	expiring, nextExpiring []model.Expiring
+	touched                int // values set or removed
 }
 
 // Alter validates the entries and, unless validateOnly is set, applies the valid
@@ -60,6 +68,7 @@ func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteratio
 // alter is Alter if tenantOf is nil, and otherwise AlterAsAdmin.
 func (e *Enforcer) alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error)) []Result {
 	changes := e.validate(ctx, entries, tenantOf != nil)
+	e.checkExpiring(ctx, changes)
 	changes = e.commitChanges(ctx, now, changes, validateOnly, tenantOf)
 	results := make([]Result, len(changes))
 	for i, c := range changes {
@@ -90,7 +99,7 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 				model.FormatComponents(parts), c.entries))
 			continue
 		}
-		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1}
+		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1, author: authorOf(ctx)}
 		c.entity, c.result.Err = e.model.ParseEntity(parts)
 		if byAdmin && c.result.Err == nil && !model.IsNamed(c.entity.User) {
 			c.reject(errNotMember) // before the name of an ip entity is resolved
@@ -100,7 +109,11 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 	}
 	e.resolveHosts(ctx, changes)
 	for i := range changes {
-		if c := &changes[i]; c.result.Err == nil {
+		c := &changes[i]
+		if c.result.Err == nil {
+			c.ops, c.lifetime, c.result.Err = model.CutLifetime(c.ops)
+		}
+		if c.result.Err == nil {
 			c.result.Err = e.model.CheckOps(c.entity, c.ops)
 			e.checkNames(c)
 		}
@@ -130,9 +143,10 @@ func (e *Enforcer) commitChanges(
 	ctx context.Context, now time.Time, validated []change, validateOnly bool, tenantOf func() (Tenant, error),
 ) []change {
 	changes, planned := validated, false
-	err := e.commit(ctx, now, validateOnly, func(stored func(kafka.Entity) model.Limits) []Setting {
+	isStored := e.model.Durable || e.concernsExpiring(validated)
+	err := e.commit(ctx, now, isStored, validateOnly, func(stored func(kafka.Entity) Setting) []Setting {
 		changes, planned = slices.Clone(validated), true // each attempt starts over
-		return e.plan(changes, stored, tenantOf)
+		return e.plan(changes, now, stored, tenantOf)
 	})
 	if err == nil {
 		return changes
@@ -148,7 +162,7 @@ func (e *Enforcer) commitChanges(
 // plan merges each valid change onto its stored override, rejects those that
 // exceed a limit, and returns the settings to commit. A change that touches no
 // value yields no setting, so it does not turn base quotas into an override.
-func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits, tenantOf func() (Tenant, error)) []Setting {
+func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entity) Setting, tenantOf func() (Tenant, error)) []Setting {
 	e.mu.RLock()
 	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()
@@ -160,12 +174,13 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 		if c.result.Err != nil {
 			continue
 		}
-		c.stored = stored(c.entity)
+		s := stored(c.entity)
+		c.stored, c.expiring = s.Limits, e.withoutEnded(s)
 		if err := admin.check(c, base.get(c.entity)); err != nil {
 			c.reject(err)
 			continue
 		}
-		e.merge(c, base.get(c.entity))
+		e.merge(c, base.get(c.entity), now)
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue
 		}
@@ -178,7 +193,7 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 			continue
 		}
 		used += growth
-		settings = append(settings, Setting{Entity: c.entity, Limits: c.next, Address: c.address})
+		settings = append(settings, Setting{Entity: c.entity, Limits: c.next, Address: c.address, Expiring: c.nextExpiring})
 	}
 	if touched <= maxChanges {
 		return settings
@@ -190,38 +205,54 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 	return nil
 }
 
-// merge applies the operations to the effective quotas (user model) or to the
-// override alone (kafka model).
-func (e *Enforcer) merge(c *change, base model.Limits) {
+// merge applies the operations to the expiring values, and then to those beneath.
+func (e *Enforcer) merge(c *change, base model.Limits, now time.Time) {
 	m := &e.model
-	c.result.Old = m.Combine(c.stored, base)
-	c.next = model.Limits{}
-	if m.OverridesAllKeys {
-		maps.Copy(c.next, c.result.Old)
-	} else {
-		maps.Copy(c.next, c.stored)
+	c.result.Old = m.Combine(c.stored, base).Overlay(c.expiring)
+	ops := c.mergeExpiring(now)
+	next, touched, err := e.mergeLasting(c, ops, base)
+	if err != nil {
+		c.reject(err)
+		return
 	}
-	for _, op := range c.ops {
-		old, isSet := c.next[op.Key]
+	c.next = c.stored
+	if touched > 0 {
+		c.next = next
+		c.touched += touched
+	}
+	c.result.New = m.Combine(c.next, base).Overlay(c.nextExpiring)
+	// An override without values does not exist, so the file's quotas return at once.
+	if len(c.stored) == 0 && len(c.next) == 0 && touched > 0 && len(base) > 0 {
+		c.result.KeptByFile = e.baseFile(c.entity, slices.Min(slices.Collect(maps.Keys(base))))
+	}
+}
+
+// mergeLasting applies ops to the lasting quotas (user model) or to the override alone (kafka model).
+func (e *Enforcer) mergeLasting(c *change, ops []model.Op, base model.Limits) (next model.Limits, touched int, err *kafka.Error) {
+	m := &e.model
+	next = model.Limits{}
+	if m.OverridesAllKeys {
+		maps.Copy(next, m.Combine(c.stored, base))
+	} else {
+		maps.Copy(next, c.stored)
+	}
+	for _, op := range ops {
+		old, isSet := next[op.Key]
 		switch _, inBase := base[op.Key]; {
 		case !op.Remove:
 			if !isSet || old != op.Value || m.OverridesAllKeys {
-				c.next[op.Key] = op.Value
-				c.touched++
+				next[op.Key] = op.Value
+				touched++
 			}
 		case isSet:
-			delete(c.next, op.Key)
-			c.touched++
+			delete(next, op.Key)
+			touched++
 		case inBase && !m.OverridesAllKeys:
-			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the %s: change it there", op.Key, c.entity, e.baseFile(c.entity, op.Key)))
-			return
+			return nil, 0, kafka.Errorf(kafka.InvalidRequest,
+				"%s of %s comes from the %s: change it there", op.Key, c.entity, e.baseFile(c.entity, op.Key))
 		}
 	}
-	c.result.New = m.Combine(c.next, base)
-	// An override without values does not exist, so the file's quotas return at once.
-	if len(c.stored) == 0 && len(c.next) == 0 && c.touched > 0 && len(base) > 0 {
-		c.result.KeptByFile = e.baseFile(c.entity, slices.Min(slices.Collect(maps.Keys(base))))
-	}
+	return next, touched, nil
 }
 
 // LiftedQuota is a user's quota in a file that an override hides and does not replace.

@@ -126,7 +126,7 @@ func TestValues(t *testing.T) {
 				switch {
 				case wantErr == "" && r.Err != nil:
 					t.Errorf("got %v, want no error", r.Err)
-				case wantErr == "" && (r.New[key] != c.value || e.effective(kafka.UserEntity("u"))[key] != c.value):
+				case wantErr == "" && (r.New[key] != c.value || e.lasting(kafka.UserEntity("u"))[key] != c.value):
 					t.Errorf("stored %g", r.New[key])
 				case wantErr != "" && (r.Err == nil || r.Err.Code != kafka.InvalidRequest ||
 					!strings.Contains(r.Err.Message, wantErr) || !strings.Contains(r.Err.Message, key)):
@@ -221,11 +221,11 @@ func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 	if _, hidden := e.SetBase(map[string]model.Limits{"alice": {key: 200}}, nil); hidden != 1 {
 		t.Errorf("%d users are hidden, want 1", hidden)
 	}
-	if got := e.effective(kafka.UserEntity("alice"))[key]; got != 100 {
+	if got := e.lasting(kafka.UserEntity("alice"))[key]; got != 100 {
 		t.Errorf("after the file changed: limit = %g, want 100", got)
 	}
 	alter(e, user("alice"), remove(key))
-	if got := e.effective(kafka.UserEntity("alice"))[key]; got != 200 {
+	if got := e.lasting(kafka.UserEntity("alice"))[key]; got != 200 {
 		t.Errorf("after the removal: limit = %g, want 200", got)
 	}
 }

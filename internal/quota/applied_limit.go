@@ -130,7 +130,7 @@ func (e *Enforcer) ownLimit(c usage.Key, k model.Kind, now int64) []report.Appli
 	limit := report.AppliedLimit{
 		Quota: k.String(), Scope: report.ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.Keys[k]),
 		Level: e.model.LevelName(by.level), Entity: new(report.NameOf(by.owner)), SharedBy: model.SharedBy(owner),
-		BurstSeconds: e.burst(by.owner, k).Seconds(),
+		BurstSeconds: e.burst(by.owner, k).Seconds(), Expiry: e.expiry(by.owner, &e.model.Keys[k]),
 	}
 	if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
 		b := a.buckets[k]

@@ -19,6 +19,9 @@ func overrideSize(e kafka.Entity, values int) int {
 	return len(e.User.Name) + len(e.ClientID.Name) + len(e.IP.Name) + entityOverhead + valueOverhead*values
 }
 
+// expiringSize is overrideSize for expiring values, which also hold their author and times.
+func expiringSize(e kafka.Entity, values int) int { return overrideSize(e, 3*values) }
+
 // OverrideBytes returns how much of Options.OverrideMemory is in use.
 func (e *Enforcer) OverrideBytes() int64 {
 	e.mu.RLock()
@@ -30,6 +33,7 @@ func (e *Enforcer) OverrideBytes() int64 {
 // fit. A change that adds nothing always passes, even above the budget.
 func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Error) {
 	growth = overrideSize(c.entity, len(c.next)) - overrideSize(c.entity, len(c.stored))
+	growth += expiringSize(c.entity, len(c.nextExpiring)) - expiringSize(c.entity, len(c.expiring))
 	switch name, entityType := longestName(c.entity); {
 	case growth <= 0:
 	case len(c.stored) == 0 && len(name) > kafka.MaxName:

@@ -12,6 +12,7 @@ import (
 type Entry struct {
 	Components []model.Component
 	Values     []model.Value
+	Expiring   []model.Expiring // only from DescribeLayers
 }
 
 // Describe returns the matching entities and their effective quotas, sorted by name. A
@@ -22,6 +23,19 @@ func (e *Enforcer) Describe(f model.Filter) ([]Entry, error) { return e.Describe
 // DescribeUsers is Describe, but unless users is nil, it searches only the defaults and the entities
 // whose user matches a pattern; see sorted.List.Matching.
 func (e *Enforcer) DescribeUsers(f model.Filter, users []string) ([]Entry, error) {
+	return e.describe(f, users, func(lasting model.Limits, expiring []model.Expiring) Entry {
+		return Entry{Values: lasting.Overlay(expiring).Values()}
+	})
+}
+
+// DescribeLayers is DescribeUsers, but returns the expiring values apart from those beneath.
+func (e *Enforcer) DescribeLayers(f model.Filter, users []string) ([]Entry, error) {
+	return e.describe(f, users, func(lasting model.Limits, expiring []model.Expiring) Entry {
+		return Entry{Values: lasting.Values(), Expiring: expiring}
+	})
+}
+
+func (e *Enforcer) describe(f model.Filter, users []string, entryOf func(model.Limits, []model.Expiring) Entry) ([]Entry, error) {
 	if err := e.model.CheckFilter(f); err != nil {
 		return nil, err
 	}
@@ -29,8 +43,10 @@ func (e *Enforcer) DescribeUsers(f model.Filter, users []string) ([]Entry, error
 	defer e.mu.RUnlock()
 	var entries []Entry
 	for _, entity := range slices.SortedFunc(e.model.SelectEntities(f, e.entities(users)), model.CompareEntities) {
-		if limits := e.effective(entity); len(limits) > 0 {
-			entries = append(entries, Entry{Components: model.ComponentsOf(entity), Values: limits.Values()})
+		if lasting, expiring := e.lasting(entity), e.activeExpiring(entity); len(lasting)+len(expiring) > 0 {
+			entry := entryOf(lasting, expiring)
+			entry.Components = model.ComponentsOf(entity)
+			entries = append(entries, entry)
 		}
 	}
 	return entries, nil
@@ -77,7 +93,7 @@ func (e *Enforcer) allEntities(yield func(kafka.Entity) bool) {
 		}
 	}
 	for _, a := range e.accounts.all {
-		onlyOverridden := len(a.override) > 0 && e.base.get(a.owner) == nil
+		onlyOverridden := a.configured && e.base.get(a.owner) == nil
 		if onlyOverridden && !yield(a.owner) {
 			return
 		}

@@ -33,7 +33,8 @@
 // describe how their kinds differ. If a request exceeds two quotas, both count
 // the check, but only the longer throttle is announced and counted.
 //
-// A file can give a quota's byte rates a burst, or only observe them; see observed.go.
+// A file can give a quota's byte rates a burst, or only observe them; see observed.go. An override
+// can end by itself; see expiring.go.
 //
 // # Usage and shared limits
 //
@@ -62,7 +63,7 @@
 //
 // # Lock order
 //
-// The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and Client.mu
+// Enforcer.alterMu comes before the Store's lock. Those two, accountSeries.mu, sharedState.mu and Client.mu
 // each come before Enforcer.mu, and that before the locks in packages bucket and usage.
 // A charge takes Enforcer.mu only after the generation changes, and equalParts.mu, which
 // comes last, only in debt. searchBalances.mu and observer.mu come after Enforcer.mu.

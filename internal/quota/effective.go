@@ -14,13 +14,13 @@ import (
 	"kaasd/internal/quota/report"
 )
 
-// effective returns an entity's override combined with its base quotas. The caller holds
+// lasting returns an entity's override combined with its base quotas. The caller holds
 // mu and must not modify the result.
-func (e *Enforcer) effective(entity kafka.Entity) model.Limits {
+func (e *Enforcer) lasting(entity kafka.Entity) model.Limits {
 	return e.model.Combine(e.override(entity).Limits(), e.base.get(entity))
 }
 
-// override returns the quotas set for an entity through the API. The caller holds mu.
+// override returns the lasting quotas set for an entity through the API. The caller holds mu.
 func (e *Enforcer) override(entity kafka.Entity) model.Packed {
 	if a := e.accounts.get(entity); a != nil {
 		return a.override
@@ -28,7 +28,7 @@ func (e *Enforcer) override(entity kafka.Entity) model.Packed {
 	return nil
 }
 
-// HasOverride reports whether a user has a quota that was set through the API.
+// HasOverride reports whether a user has a lasting quota that was set through the API.
 func (e *Enforcer) HasOverride(user string) bool {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -44,8 +44,16 @@ func (e *Enforcer) logDroppedOverrides() {
 	}
 }
 
-// value returns one key of effective without allocating.
+// value returns the effective value of a key.
 func (e *Enforcer) value(entity kafka.Entity, k *model.Key) (float64, bool) {
+	if x := e.expiringValueOf(entity, k.Name); x != nil {
+		return x.Value, true
+	}
+	return e.lastingValue(entity, k)
+}
+
+// lastingValue returns one key of lasting without allocating.
+func (e *Enforcer) lastingValue(entity kafka.Entity, k *model.Key) (float64, bool) {
 	if override := e.override(entity); len(override) > 0 {
 		if v, exists := override.Get(k.Name); exists || e.model.OverridesAllKeys {
 			return v, exists
@@ -57,6 +65,9 @@ func (e *Enforcer) value(entity kafka.Entity, k *model.Key) (float64, bool) {
 
 // source returns the origin of a key's effective value.
 func (e *Enforcer) source(entity kafka.Entity, k *model.Key) string {
+	if e.expiringValueOf(entity, k.Name) != nil {
+		return report.SourceOverride
+	}
 	override := e.override(entity)
 	if _, exists := override.Get(k.Name); exists || e.model.OverridesAllKeys && len(override) > 0 {
 		return report.SourceOverride
@@ -187,7 +198,7 @@ func (e *Enforcer) refresh(changed []*account, now int64) {
 		return
 	}
 	for _, a := range changed {
-		if model.IsNamed(a.owner.IP) && len(a.override) == 0 {
+		if model.IsNamed(a.owner.IP) && len(a.override) == 0 && len(e.activeExpiring(a.owner)) == 0 {
 			e.useBaseAddress(a.owner)
 		}
 	}
@@ -205,7 +216,7 @@ func (e *Enforcer) refresh(changed []*account, now int64) {
 
 // cacheLimits stores the effective quotas in an account, given its base quotas.
 func (e *Enforcer) cacheLimits(a *account, base model.Limits) {
-	limits := e.model.Combine(a.override.Limits(), base)
+	limits := e.model.Combine(a.override.Limits(), base).Overlay(e.activeExpiring(a.owner))
 	e.countAccount(a, -1)
 	clear(a.limits[:])
 	e.model.Enforced(func(k *model.Key) {

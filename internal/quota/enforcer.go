@@ -26,7 +26,7 @@ import (
 type Enforcer struct {
 	model         model.Model
 	options       Options
-	log           *zap.Logger
+	log, audit    *zap.Logger
 	clock         bucket.Clock
 	meters        [model.Kinds]*bucket.Meter
 	accept        acceptLimiter
@@ -44,14 +44,15 @@ type Enforcer struct {
 	_          [64]byte
 
 	store             Store        // nil: overrides exist only here
-	alterMu           sync.Mutex   // serializes Alter when there is no store
+	alterMu           sync.Mutex   // serializes changes of overrides that are not stored
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
 	mu            sync.RWMutex
 	base          baseQuotas
 	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
 	overrideBytes int                         // sum of overrideSize
-	overridden    int                         // accounts with an override
+	expiring      map[kafka.Entity][]expiringValue
+	overridden    int // accounts with a lasting override
 	accounts      *accounts
 	aliases       map[netip.Addr][]kafka.Entity               // inverse of addresses
 	countByLevel  [model.MaxLevels]int                        // configured accounts
@@ -74,6 +75,8 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 		model:     m,
 		options:   o,
 		log:       log.Named("quota"),
+		audit:     log.Named("audit"),
+		expiring:  map[kafka.Entity][]expiringValue{},
 		clock:     bucket.Clock{Start: time.Now()},
 		lookup:    net.DefaultResolver.LookupNetIP,
 		addresses: map[kafka.Entity]netip.Addr{},
@@ -104,8 +107,11 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 
 func (e *Enforcer) ticksOf(now time.Time) int64 { return e.clock.Ticks(now) }
 
-// Run samples rates, evicts idle accounts and divides the broker total until ctx ends.
+// Run samples rates, evicts idle accounts, ends expiring values and divides the broker total until ctx ends.
 func (e *Enforcer) Run(ctx context.Context) error {
+	var expiry sync.WaitGroup
+	defer expiry.Wait()
+	expiry.Go(func() { e.runExpiry(ctx) })
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
 	rebalance := time.NewTimer(rebalanceInterval)

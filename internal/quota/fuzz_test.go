@@ -65,7 +65,7 @@ func FuzzAlter(f *testing.F) {
 			for range in.byte() % 4 {
 				a.Ops = append(a.Ops, model.Op{
 					Key: in.text(kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage,
-						kafka.ControllerMutationRate, kafka.ConnectionCreationRate),
+						kafka.ControllerMutationRate, kafka.ConnectionCreationRate, kafka.QuotaLifetime),
 					Remove: in.byte()%2 == 1, Value: in.float(),
 				})
 			}

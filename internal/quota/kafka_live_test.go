@@ -146,7 +146,7 @@ func TestRemovalWakesAllMutes(t *testing.T) {
 func TestConcurrentOperations(t *testing.T) {
 	e, reg := newKafkaWithMetrics(withMaxEntities(5))
 	newFakeStore(e)
-	ref := &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
+	ref := newReference(false)
 	now := time.Now().Add(time.Minute)
 	handles := map[[2]string]*Client{}
 	for _, u := range []string{"a", "b", "c"} {

@@ -1,11 +1,7 @@
 package quota
 
 import (
-	"context"
 	"fmt"
-	"maps"
-	"math/rand/v2"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,7 +9,6 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-	"kaasd/test/soak"
 )
 
 // Follows the scenario of Kafka's precedence test, checking limits and bucket sharing at
@@ -147,199 +142,6 @@ func TestPrecedenceIsPerKey(t *testing.T) {
 	if limitOf(e.Client("alice", "c2"), model.Produce) != 0 {
 		t.Error("c2 has the producer limit of c1")
 	}
-}
-
-// reference is a naive implementation of quota precedence.
-type reference struct{ base, set map[kafka.Entity]model.Limits }
-
-func (r *reference) value(e kafka.Entity, key string) (float64, bool) {
-	if v, ok := r.set[e][key]; ok {
-		return v, true
-	}
-	v, ok := r.base[e][key]
-	return v, ok
-}
-
-// resolve returns a client's limit and the owner of its bucket.
-func (r *reference) resolve(user, client, key string) (limit float64, owner kafka.Entity) {
-	named, def := kafka.Named, kafka.EntityName{Present: true, Default: true}
-	u, c := named(user), named(client)
-	pair, ofU, ofC := kafka.Entity{User: u, ClientID: c}, kafka.Entity{User: u}, kafka.Entity{ClientID: c}
-	type step struct{ stored, owner kafka.Entity }
-	prefixes := func(storedUser, owningUser kafka.EntityName) (steps []step) {
-		for n := len(client); n > 0; n-- {
-			p := kafka.Prefixed(client[:n])
-			steps = append(steps, step{kafka.Entity{User: storedUser, ClientID: p}, kafka.Entity{User: owningUser, ClientID: p}})
-		}
-		return steps
-	}
-	for _, step := range slices.Concat(
-		[]step{{pair, pair}},
-		prefixes(u, u),
-		[]step{{kafka.Entity{User: u, ClientID: def}, pair}, {ofU, ofU}, {kafka.Entity{User: def, ClientID: c}, pair}},
-		prefixes(def, u),
-		[]step{{kafka.Entity{User: def, ClientID: def}, pair}, {kafka.Entity{User: def}, ofU}, {ofC, ofC}},
-		prefixes(kafka.EntityName{}, kafka.EntityName{}),
-		[]step{{kafka.Entity{ClientID: def}, ofC}},
-	) {
-		if v, ok := r.value(step.stored, key); ok {
-			return v, step.owner
-		}
-	}
-	return 0, kafka.Entity{}
-}
-
-// Applies random changes while clients stay connected. After each one, limits and
-// buckets must match the reference, and unreachable buckets must be unlimited.
-func TestAgainstReference(t *testing.T) {
-	soak.NeverRaced(t)
-	users, clients := []string{"a", "b", "c"}, []string{"x", "xy", "xyz", "z", ""}
-	for seed := range soak.Runs(12, 600) {
-		r := rand.New(rand.NewPCG(seed, 7))
-		e, ref := newKafka(), &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
-		handles := map[[2]string]*Client{}
-		for _, u := range users {
-			for _, c := range clients {
-				handles[[2]string{u, c}] = e.Client(u, c)
-			}
-		}
-		for step := range 120 {
-			if r.IntN(10) == 0 {
-				changeBase(e, ref, r)
-			} else {
-				changeSome(t, e, ref, r)
-			}
-			checkReference(t, e, ref, handles)
-			if t.Failed() {
-				t.Fatalf("seed %d, step %d", seed, step)
-			}
-		}
-		for entity := range maps.Keys(ref.set) {
-			for key := range ref.set[entity] {
-				e.Alter(context.Background(), time.Now(), []Alteration{{model.ComponentsOf(entity), []model.Op{remove(key)}}}, false)
-			}
-		}
-		e.SetBase(nil, nil)
-		sweepAll(e, time.Now().Add(2*time.Hour))
-		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [model.MaxLevels]int{} {
-			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.configured, e.accounts.pairs, e.overrideBytes, e.countByLevel)
-		}
-		if e.countByPrefix != newKafka().countByPrefix {
-			t.Fatalf("seed %d: prefixes are still counted", seed)
-		}
-	}
-}
-
-func changeBase(e *Enforcer, ref *reference, r *rand.Rand) {
-	users := map[string]model.Limits{}
-	ref.base = map[kafka.Entity]model.Limits{}
-	for _, u := range []string{"a", "b"} {
-		if r.IntN(2) == 0 {
-			l := model.Limits{kafka.ProducerByteRate: float64(1 + r.IntN(1000)), kafka.RequestPercentage: 50}
-			users[u], ref.base[kafka.UserEntity(u)] = l, l
-		}
-	}
-	e.SetBase(users, nil)
-}
-
-func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {
-	var entries []Alteration
-	seen := map[kafka.Entity]bool{}
-	for range 1 + r.IntN(3) {
-		entity := randomEntity(r)
-		if seen[entity] {
-			continue
-		}
-		seen[entity] = true
-		a, next := Alteration{Components: model.ComponentsOf(entity)}, maps.Clone(ref.set[entity])
-		if next == nil {
-			next = model.Limits{}
-		}
-		for _, key := range []string{kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage, kafka.ControllerMutationRate} {
-			_, inFile := ref.base[entity][key]
-			_, set := next[key]
-			switch {
-			case r.IntN(3) > 0:
-			case r.IntN(2) == 0:
-				v := float64(1 + r.IntN(1000))
-				a.Ops, next[key] = append(a.Ops, model.Op{Key: key, Value: v}), v
-			case !inFile || set:
-				a.Ops = append(a.Ops, remove(key))
-				delete(next, key)
-			}
-		}
-		if ref.set[entity] = next; len(next) == 0 {
-			delete(ref.set, entity)
-		}
-		entries = append(entries, a)
-	}
-	for _, result := range e.Alter(context.Background(), time.Now(), entries, false) {
-		if result.Err != nil {
-			t.Fatalf("%v: %v", model.FormatComponents(result.Components), result.Err)
-		}
-	}
-}
-
-func randomEntity(r *rand.Rand) (e kafka.Entity) {
-	for e == (kafka.Entity{}) {
-		name := func(names ...string) kafka.EntityName {
-			switch i := r.IntN(len(names) + 3); {
-			case i < len(names):
-				return kafka.Named(names[i])
-			case i == len(names):
-				return kafka.EntityName{Present: true, Default: true}
-			}
-			return kafka.EntityName{}
-		}
-		e = kafka.Entity{User: name("a", "b", "c"), ClientID: name("x", "xy", "z")}
-		e.ClientID.Prefix = model.IsNamed(e.ClientID) && r.IntN(2) == 0
-	}
-	return e
-}
-
-func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]string]*Client) {
-	t.Helper()
-	owners := map[model.Kind]map[kafka.Entity]float64{}
-	for k, key := range keyOf {
-		owners[k] = map[kafka.Entity]float64{}
-		scale := 1.0
-		if k == model.Request {
-			scale = model.Percent
-		}
-		for id, c := range handles {
-			want, owner := ref.resolve(id[0], id[1], key)
-			if got := limitOf(c, k); got != want*scale {
-				t.Errorf("%q has %v %g, want %g", id, k, got, want*scale)
-			}
-			if want > 0 {
-				owners[k][owner] = want * scale
-				if a := e.accounts.get(owner); a == nil || a.buckets[k] != c.bucket(k) {
-					t.Errorf("%q does not use the %v bucket of %v", id, k, owner)
-				}
-			}
-		}
-	}
-	for _, a := range e.accounts.all {
-		for k, b := range a.buckets {
-			if b == nil {
-				continue
-			}
-			got := b.Rate()
-			if want, paid := owners[model.Kind(k)][a.owner]; paid && got != want || !paid && got != model.Unlimited && !isReachable(ref, a.owner, keyOf[model.Kind(k)]) {
-				t.Errorf("the bucket of %v has %v %g", a.owner, model.Kind(k), got)
-			}
-		}
-	}
-}
-
-// isReachable reports whether any client, connected or not, would use owner's bucket.
-func isReachable(ref *reference, owner kafka.Entity, key string) bool {
-	return slices.ContainsFunc([]string{owner.User.Name, "unknown"}, func(u string) bool {
-		return slices.ContainsFunc([]string{owner.ClientID.Name, owner.ClientID.Name + "-unknown", "unknown"}, func(c string) bool {
-			_, resolved := ref.resolve(u, c, key)
-			return resolved == owner
-		})
-	})
 }
 
 // Beyond the memory budget, new client IDs share the default's bucket. Accounts with

@@ -43,19 +43,23 @@ func (e *Enforcer) matchClient(user, clientID string) (by [model.Kinds]*account)
 	return by
 }
 
-// matchAll returns the account with the first quota that matches all clients of an entity, or
-// nil. It skips levels that need a name the entity lacks. The caller holds mu.
-func (e *Enforcer) matchAll(entity kafka.Entity, k model.Kind) (by *account) {
-	for i := 0; i < len(e.model.Levels) && by == nil; i++ {
-		if e.countByLevel[i] == 0 || !e.model.Levels[i].AppliesTo(entity) {
-			continue
+// visitAll calls visit for the accounts that match all clients of an entity, in order of precedence. It
+// skips levels that need a name the entity lacks. The caller holds mu.
+func (e *Enforcer) visitAll(entity kafka.Entity, visit func(*account)) {
+	for i := range e.model.Levels {
+		if e.countByLevel[i] > 0 && e.model.Levels[i].AppliesTo(entity) {
+			e.visitLevel(i, entity.User.Name, entity.ClientID.Name, visit)
 		}
-		e.visitLevel(i, entity.User.Name, entity.ClientID.Name, func(a *account) {
-			if by == nil && a.limits[k] > 0 {
-				by = a
-			}
-		})
 	}
+}
+
+// matchAll returns the first account of visitAll that has a quota of kind k, or nil.
+func (e *Enforcer) matchAll(entity kafka.Entity, k model.Kind) (by *account) {
+	e.visitAll(entity, func(a *account) {
+		if by == nil && a.limits[k] > 0 {
+			by = a
+		}
+	})
 	return by
 }
 

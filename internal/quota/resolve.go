@@ -88,9 +88,13 @@ func (e *Enforcer) addValues(r *report.Resolution, k *model.Key, entity kafka.En
 		if decides = r.Limit == nil; decides {
 			r.Limit, r.Level, r.Source = &v, level, source
 			r.ClientIDPrefix = prefix
+			r.Expiry = e.expiry(entity, k)
 		} else {
 			hide(v, source)
 		}
+	}
+	if h, ok := e.override(entity).Get(k.Name); ok && e.expiringValueOf(entity, k.Name) != nil {
+		hide(h, report.SourceOverride)
 	}
 	if h, ok := e.base.credentials(entity)[k.Name]; ok && source != report.SourceBase {
 		hide(h, report.SourceBase)

@@ -19,6 +19,11 @@ func (e *Enforcer) snapshot() *report.Snapshot {
 		Applied: e.applied.Load(), Rejected: e.rejected.Load(),
 		RejectedConnections: e.rejectedConns.Load(), ExemptTime: time.Duration(e.exemptNanos.Load()),
 	}
+	for entity := range e.expiring {
+		if len(e.override(entity)) == 0 && len(e.activeExpiring(entity)) > 0 {
+			s.Overrides++
+		}
+	}
 	for k := range s.Kinds {
 		s.Kinds[k].Levels = e.meters[k].Retired
 		s.Kinds[k].Meter = e.meters[k]

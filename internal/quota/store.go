@@ -3,6 +3,7 @@ package quota
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -17,15 +18,18 @@ type Setting struct {
 	Limits model.Limits // empty removes the override
 	// Address is what the name of an ip entity resolved to when it was set.
 	Address netip.Addr
+	// Expiring lies over Limits and the base quotas. It has each key at most once.
+	Expiring []model.Expiring
 }
 
 // Plan computes the settings to commit. stored returns the override of an entity
 // in the state that the commit builds on. A Plan is repeatable: only the result
 // of its last call counts.
-type Plan func(stored func(kafka.Entity) model.Limits) []Setting
+type Plan func(stored func(kafka.Entity) Setting) []Setting
 
 // Store is the source of truth for overrides. It passes every committed change,
-// including those of other brokers, to Enforcer.Apply in commit order.
+// including those of other brokers, to Enforcer.Apply in commit order. If the model is not
+// durable, only the expiring values are stored, and the Store calls Enforcer.ApplyExpiring instead.
 type Store interface {
 	// Update commits the result of plan atomically and returns after it has
 	// been applied to the local Enforcer. It calls plan on the caller's
@@ -35,6 +39,10 @@ type Store interface {
 	// Try is Update without the commit. It returns the error with which the Store
 	// would reject the result of plan.
 	Try(ctx context.Context, plan Plan) error
+	// CheckExpiring returns an error if a broker of the cluster could not read an expiring value.
+	CheckExpiring(ctx context.Context) error
+	// IsController reports whether this broker is the one that removes values that have ended.
+	IsController() bool
 }
 
 // SetStore makes Alter commit to s. Without a Store, overrides exist only in
@@ -44,6 +52,21 @@ func (e *Enforcer) SetStore(s Store) { e.store = s }
 // Apply activates committed overrides. Live buckets have their new rates when it
 // returns. It ignores Options.OverrideMemory, so stored quotas always load.
 func (e *Enforcer) Apply(now time.Time, settings []Setting) {
+	e.applyEach(now, settings, func(s Setting) {
+		e.setOverride(s)
+		e.setExpiring(s.Entity, s.Expiring, now)
+	})
+}
+
+// ApplyExpiring is Apply for only the expiring values of the settings.
+func (e *Enforcer) ApplyExpiring(now time.Time, settings []Setting) {
+	e.mu.RLock()
+	settings = slices.DeleteFunc(slices.Clone(settings), func(s Setting) bool { return len(s.Expiring)+len(e.expiring[s.Entity]) == 0 })
+	e.mu.RUnlock()
+	e.applyEach(now, settings, func(s Setting) { e.setExpiring(s.Entity, s.Expiring, now) })
+}
+
+func (e *Enforcer) applyEach(now time.Time, settings []Setting, set func(Setting)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	changed := make([]*account, 0, len(settings))
@@ -52,66 +75,111 @@ func (e *Enforcer) Apply(now time.Time, settings []Setting) {
 			e.log.Warn("ignoring a stored quota: the quota model does not support its entity", zap.Stringer("entity", s.Entity))
 			continue
 		}
-		a := e.setOverride(s)
-		e.cacheLimits(a, e.base.get(s.Entity))
-		e.accounts.relist(a)
-		changed = append(changed, a)
+		set(s)
+		changed = append(changed, e.updateOverridden(s.Entity))
 	}
 	e.refresh(changed, e.ticksOf(now))
 }
 
-// commit runs plan against the Store, or against the Enforcer's own overrides
-// if there is none. With validateOnly it changes nothing.
-func (e *Enforcer) commit(ctx context.Context, now time.Time, validateOnly bool, plan Plan) error {
-	if e.store == nil && validateOnly {
-		plan(e.localOverride)
-		return nil
+// updateOverridden updates an account after a change of its override. The caller holds mu, and calls refresh.
+func (e *Enforcer) updateOverridden(entity kafka.Entity) *account {
+	a := e.ensureAccount(entity)
+	e.cacheLimits(a, e.base.get(entity))
+	e.accounts.relist(a)
+	return a
+}
+
+func (e *Enforcer) ensureAccount(entity kafka.Entity) *account {
+	if a := e.accounts.get(entity); a != nil {
+		return a
 	}
-	endWait := beginWait(ctx)
-	if e.store != nil {
-		run := e.store.Update
-		if validateOnly {
-			run = e.store.Try
-		}
-		defer func() { endWait() }()
-		return run(ctx, func(stored func(kafka.Entity) model.Limits) []Setting {
-			endWait() // planning counts as request time
-			settings := plan(stored)
-			endWait = beginWait(ctx)
-			return settings
+	return e.accounts.create(entity, e.model.LevelOf(entity))
+}
+
+// commit runs plan against the Store if isStored is set and there is one. Otherwise it runs it against
+// the Enforcer's own overrides. With validateOnly it changes nothing.
+func (e *Enforcer) commit(ctx context.Context, now time.Time, isStored, validateOnly bool, plan Plan) error {
+	isStored = isStored && e.store != nil
+	if isStored && e.model.Durable {
+		return e.commitToStore(ctx, validateOnly, plan)
+	}
+	if !validateOnly {
+		endWait := beginWait(ctx)
+		e.alterMu.Lock()
+		defer e.alterMu.Unlock()
+		endWait()
+	}
+	var settings []Setting
+	if isStored {
+		err := e.commitToStore(ctx, validateOnly, func(stored func(kafka.Entity) Setting) []Setting {
+			settings = plan(func(entity kafka.Entity) Setting {
+				return Setting{Entity: entity, Limits: e.localOverride(entity).Limits, Expiring: stored(entity).Expiring}
+			})
+			return expiringChanges(settings, stored)
 		})
+		if err != nil {
+			return err
+		}
+	} else {
+		settings = plan(e.localOverride)
 	}
-	e.alterMu.Lock()
-	defer e.alterMu.Unlock()
-	endWait()
-	settings := plan(e.localOverride)
-	if len(settings) > 0 && !e.model.Durable {
+	switch {
+	case validateOnly:
+		return nil
+	case e.store == nil:
+		e.Apply(now, settings)
+	default:
+		e.applyEach(now, settings, e.setOverride)
+	}
+	if !e.model.Durable && slices.ContainsFunc(settings, func(s Setting) bool { return len(s.Limits) > 0 }) {
 		e.warned.Do(func() {
 			e.log.Warn("quotas set through the Kafka API are kept in memory and lost on restart; set quota.model=kafka to persist them")
 		})
 	}
-	e.Apply(now, settings)
 	return nil
 }
 
-func (e *Enforcer) localOverride(entity kafka.Entity) model.Limits {
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	return e.override(entity).Limits()
+func (e *Enforcer) commitToStore(ctx context.Context, validateOnly bool, plan Plan) error {
+	run := e.store.Update
+	if validateOnly {
+		run = e.store.Try
+	}
+	endWait := beginWait(ctx)
+	defer func() { endWait() }()
+	return run(ctx, func(stored func(kafka.Entity) Setting) []Setting {
+		endWait() // planning counts as request time
+		settings := plan(stored)
+		endWait = beginWait(ctx)
+		return settings
+	})
 }
 
-// setOverride replaces an entity's override without updating its buckets. The
-// caller holds mu.
-func (e *Enforcer) setOverride(s Setting) *account {
-	a := e.accounts.get(s.Entity)
-	if a == nil {
-		a = e.accounts.create(s.Entity, e.model.LevelOf(s.Entity))
+// expiringChanges returns the part of settings that a model which is not durable stores. It keeps the
+// lasting values that the other model has stored.
+func expiringChanges(settings []Setting, stored func(kafka.Entity) Setting) (changes []Setting) {
+	for _, next := range settings {
+		if s := stored(next.Entity); !slices.Equal(s.Expiring, next.Expiring) {
+			s.Expiring = next.Expiring
+			changes = append(changes, s)
+		}
 	}
+	return changes
+}
+
+func (e *Enforcer) localOverride(entity kafka.Entity) Setting {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return Setting{Entity: entity, Limits: e.override(entity).Limits(), Expiring: e.activeExpiring(entity)}
+}
+
+// setOverride replaces an entity's lasting override without updating its buckets. The
+// caller holds mu.
+func (e *Enforcer) setOverride(s Setting) {
+	a := e.ensureAccount(s.Entity)
 	e.countOverride(a, -1)
 	a.override = model.Pack(s.Limits)
 	e.countOverride(a, +1)
 	e.setAddress(s.Entity, s.Address)
-	return a
 }
 
 // countOverride adds (sign +1) or subtracts (-1) an override from the totals.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,21 +22,54 @@ type fakeStore struct {
 	beforeCommit func()
 	err          error // returned instead of committing
 
+	outdated   error // from CheckExpiring
+	isFollower atomic.Bool
+
 	mu        sync.Mutex
-	stored    map[kafka.Entity]model.Limits
+	failure   func() error // precedes a commit, without the lock
+	stored    map[kafka.Entity]Setting
 	committed []Setting
 }
 
 func newFakeStore(e *Enforcer) *fakeStore {
-	s := &fakeStore{enforcer: e, stored: map[kafka.Entity]model.Limits{}}
+	s := &fakeStore{enforcer: e, stored: map[kafka.Entity]Setting{}}
 	e.SetStore(s)
 	return s
 }
 
-func (s *fakeStore) Update(_ context.Context, plan Plan) error {
+func (s *fakeStore) lookUp(e kafka.Entity) Setting {
+	setting := s.stored[e]
+	setting.Entity = e
+	return setting
+}
+
+func (s *fakeStore) get(e kafka.Entity) Setting {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	settings := plan(func(e kafka.Entity) model.Limits { return s.stored[e] })
+	return s.lookUp(e)
+}
+
+func (s *fakeStore) fail(failure func() error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failure = failure
+}
+
+// apply commits settings as another broker would.
+func (s *fakeStore) apply(settings ...Setting) {
+	_ = s.Update(context.Background(), func(func(kafka.Entity) Setting) []Setting { return settings })
+}
+
+func (s *fakeStore) Update(_ context.Context, plan Plan) error {
+	s.mu.Lock()
+	failure := s.failure
+	s.mu.Unlock()
+	if failure != nil {
+		return failure()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	settings := plan(s.lookUp)
 	if s.beforeCommit != nil {
 		s.beforeCommit()
 	}
@@ -43,25 +77,37 @@ func (s *fakeStore) Update(_ context.Context, plan Plan) error {
 		return s.err
 	}
 	for _, setting := range settings {
-		s.stored[setting.Entity] = setting.Limits
+		s.stored[setting.Entity] = setting
 	}
 	s.committed = append(s.committed, settings...)
-	s.enforcer.Apply(time.Now(), settings)
+	if s.enforcer.HasLocalOverrides() {
+		s.enforcer.ApplyExpiring(time.Now(), settings)
+	} else {
+		s.enforcer.Apply(time.Now(), settings)
+	}
 	return nil
 }
 
 func (s *fakeStore) Try(_ context.Context, plan Plan) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	plan(func(e kafka.Entity) model.Limits { return s.stored[e] })
+	plan(s.lookUp)
 	return s.err
 }
+
+func (s *fakeStore) CheckExpiring(context.Context) error { return s.outdated }
+
+func (s *fakeStore) IsController() bool { return !s.isFollower.Load() }
 
 type storeFunc func(Plan) error
 
 func (f storeFunc) Try(_ context.Context, plan Plan) error { return f(plan) }
 
 func (f storeFunc) Update(_ context.Context, plan Plan) error { return f(plan) }
+
+func (storeFunc) CheckExpiring(context.Context) error { return nil }
+
+func (storeFunc) IsController() bool { return true }
 
 func TestApplySkipsUnsupportedEntities(t *testing.T) {
 	e := newKafka()
@@ -131,11 +177,11 @@ func TestPlanIsRepeatable(t *testing.T) {
 	e := newKafka()
 	e.SetBase(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}}, nil)
 	e.SetStore(storeFunc(func(plan Plan) error {
-		if first := plan(func(kafka.Entity) model.Limits { return nil }); len(first) != 0 {
+		if first := plan(func(kafka.Entity) Setting { return Setting{} }); len(first) != 0 {
 			t.Errorf("first attempt = %v, want a rejection for removing a base quota", first)
 		}
-		e.Apply(time.Now(), plan(func(kafka.Entity) model.Limits {
-			return model.Limits{kafka.ConsumerByteRate: 2, kafka.RequestPercentage: 9}
+		e.Apply(time.Now(), plan(func(kafka.Entity) Setting {
+			return Setting{Limits: model.Limits{kafka.ConsumerByteRate: 2, kafka.RequestPercentage: 9}}
 		}))
 		return nil
 	}))

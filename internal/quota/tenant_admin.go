@@ -61,7 +61,8 @@ func (p *adminPlan) check(c *change, base model.Limits) *kafka.Error {
 		return errNotMember
 	}
 	m := &p.enforcer.model
-	current := m.Combine(c.stored, base)
+	lasting := m.Combine(c.stored, base)
+	current := lasting.Overlay(c.expiring)
 	for _, op := range c.ops {
 		// Strimzi's User Operator names every key of the kafka model, and removes those that it does not set.
 		_, isSet := current[op.Key]
@@ -72,24 +73,42 @@ func (p *adminPlan) check(c *change, base model.Limits) *kafka.Error {
 			return kafka.Errorf(kafka.ClusterAuthorizationFailed, "a tenant's admin can change only %s and %s, not %.64q",
 				kafka.ProducerByteRate, kafka.ConsumerByteRate, op.Key)
 		}
-		if ceiling, ok := p.defaultQuota(c.entity, op.Key); ok && !op.Remove && op.Value > ceiling {
+		ceiling := p.defaultQuota(c.entity, op.Key)
+		if !op.Remove && op.Value > ceiling {
 			return kafka.Errorf(kafka.PolicyViolation,
 				"%s=%.0f exceeds the default quota of %.0f, which a tenant's admin cannot raise (ask the operator)", op.Key, op.Value, ceiling)
+		}
+		setByOther := slices.ContainsFunc(c.expiring, func(x model.Expiring) bool { return x.Key == op.Key && !p.tenant.IsMember(x.By) })
+		uncovers := setByOther && (op.Remove || c.lifetime > 0)
+		if uncovers && lasting[op.Key] > ceiling {
+			return kafka.Errorf(kafka.PolicyViolation,
+				"ending the operator's expiring %s early would raise it to %.0f, above the default quota of %.0f (ask the operator)",
+				op.Key, lasting[op.Key], ceiling)
 		}
 	}
 	return nil
 }
 
-// defaultQuota returns the value that an entity's clients would get if no quota named their user.
-func (p *adminPlan) defaultQuota(entity kafka.Entity, key string) (float64, bool) {
+// defaultQuota returns the value that an entity's clients would get if no quota named their user. If that
+// value expires, it returns the lowest of it and those that follow it. Otherwise an admin could keep a raise
+// that was meant to end.
+func (p *adminPlan) defaultQuota(entity kafka.Entity, key string) float64 {
 	e := p.enforcer
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	k, _ := e.model.Key(key)
-	if by := e.matchAll(kafka.Entity{ClientID: entity.ClientID}, k.Kind); by != nil {
-		return by.limits[k.Kind], true
-	}
-	return 0, false
+	lowest, lasts := model.Unlimited, false
+	e.visitAll(kafka.Entity{ClientID: entity.ClientID}, func(a *account) {
+		if lasts || a.limits[k.Kind] == 0 {
+			return
+		}
+		lowest = min(lowest, a.limits[k.Kind])
+		var v float64
+		if v, lasts = e.lastingValue(a.owner, k); lasts {
+			lowest = min(lowest, v)
+		}
+	})
+	return lowest
 }
 
 // checkPart returns an error unless the tenant may add growth to the used bytes of all overrides.
@@ -120,6 +139,11 @@ func (e *Enforcer) overrideBytesOf(t Tenant) (bytes int) {
 	for _, a := range e.accounts.all {
 		if len(a.override) > 0 && model.IsNamed(a.owner.User) && t.IsMember(a.owner.User.Name) {
 			bytes += overrideSize(a.owner, len(a.override))
+		}
+	}
+	for entity, values := range e.expiring {
+		if model.IsNamed(entity.User) && t.IsMember(entity.User.Name) {
+			bytes += expiringSize(entity, len(values))
 		}
 	}
 	return bytes

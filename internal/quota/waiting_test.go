@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota/model"
 )
 
 func TestAlterReportsWaitForAnotherAlter(t *testing.T) {
@@ -29,9 +28,9 @@ func TestAlterReportsWaitsForDNSAndStore(t *testing.T) {
 		e := newKafka()
 		e.SetStore(storeFunc(func(plan Plan) error {
 			time.Sleep(time.Hour) // other commits
-			plan(func(kafka.Entity) model.Limits {
+			plan(func(kafka.Entity) Setting {
 				time.Sleep(time.Millisecond) // planning is not a wait
-				return nil
+				return Setting{}
 			})
 			time.Sleep(time.Minute) // fsync
 			return nil

@@ -3,6 +3,7 @@
 package brokertest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -27,6 +28,7 @@ import (
 type Cluster struct {
 	KV     *kvtest.Memory
 	Bucket *objecttest.Memory
+	Log    *zap.Logger // for brokers that start later; nil is the test log
 
 	t       testing.TB
 	options []func(*broker.Config)
@@ -84,7 +86,7 @@ func (c *Cluster) Try(id kafka.BrokerID, options ...func(*broker.Config)) (*Brok
 		cfg.Cluster.Listen, cfg.Cluster.WALInterval, cfg.Cluster.Shards = "127.0.0.1:0", time.Millisecond, 6
 		cfg.Cluster.Lease = time.Hour // so that it expires on no machine; a test of the expiry sets its own
 	}
-	log := zaptest.NewLogger(c.t, zaptest.Level(zap.WarnLevel)).Named(fmt.Sprint("broker", id))
+	log := cmp.Or(c.Log, zaptest.NewLogger(c.t, zaptest.Level(zap.WarnLevel))).Named(fmt.Sprint("broker", id))
 	b, err := Try(c.t, log, slices.Concat([]func(*broker.Config){join}, c.options, options)...)
 	if err == nil {
 		c.brokers[id], c.links[id] = b, links

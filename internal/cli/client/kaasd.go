@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -12,7 +13,9 @@ import (
 type Kaasd struct {
 	QuotaModel  string // empty for other brokers
 	HTTPAddress string // host:port; empty if the broker reports none
-	broker      int32
+	// IsOther is set for a broker that is known not to be kaasd. A tenant's member cannot read QuotaModel.
+	IsOther bool
+	broker  int32
 }
 
 // maxIdentifyAttempts allows for failed brokers that the cluster still lists.
@@ -49,5 +52,7 @@ func (c *Cluster) identify(ctx context.Context, broker kadm.BrokerDetail) (k Kaa
 			}
 		}
 	}
+	isOurs := func(config kadm.Config) bool { return strings.HasPrefix(config.Key, "kaasd.") }
+	k.IsOther = k.QuotaModel == "" && len(resources[0].Configs) > 0 && !slices.ContainsFunc(resources[0].Configs, isOurs)
 	return k, nil
 }

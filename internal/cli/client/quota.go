@@ -14,8 +14,12 @@ import (
 // DescribeQuotas returns the quotas of exactly the entity e, or of all entities
 // if e is empty. The result is in display order.
 func (c *Cluster) DescribeQuotas(ctx context.Context, e clientquota.Entity) ([]clientquota.Quota, error) {
+	return c.describeQuotas(ctx, len(e) > 0, e)
+}
+
+func (c *Cluster) describeQuotas(ctx context.Context, strict bool, e clientquota.Entity) ([]clientquota.Quota, error) {
 	const request = "the request to describe quotas"
-	req := kmsg.DescribeClientQuotasRequest{Strict: len(e) > 0}
+	req := kmsg.DescribeClientQuotasRequest{Strict: strict}
 	for _, component := range e {
 		f := kmsg.DescribeClientQuotasRequestComponent{EntityType: component.Type, Match: component.Name}
 		if component.Name == nil {

@@ -18,10 +18,11 @@ import (
 
 // quotaOptions selects the cluster and the brokers that a quota command works on.
 type quotaOptions struct {
-	kafka  client.Options
-	http   client.HTTPOptions
-	broker brokerFlag
-	alters bool // the command changes quotas
+	kafka    client.Options
+	http     client.HTTPOptions
+	broker   brokerFlag
+	alters   bool // the command changes quotas
+	isStored bool // its change reaches all brokers in both models
 }
 
 func addQuotaFlags(c *cobra.Command, o *quotaOptions) {
@@ -67,7 +68,7 @@ func selectBrokers(ctx context.Context, cluster *client.Cluster, k client.Kaasd,
 		return nil, nil
 	}
 	live, err := cluster.BrokerIDs(ctx)
-	shared := o.alters && k.QuotaModel != quotaModelUser
+	shared := o.alters && k.QuotaModel != quotaModelUser || o.isStored
 	switch id := o.broker.id; {
 	case err != nil:
 		return nil, err
@@ -77,6 +78,8 @@ func selectBrokers(ctx context.Context, cluster *client.Cluster, k client.Kaasd,
 		return nil, nil
 	case id == nil:
 		return live, nil
+	case o.isStored:
+		return nil, exit.Usagef("--broker %d: --for applies to all brokers (omit --broker)", *id)
 	case shared:
 		return nil, exit.Usagef("--broker %d: this cluster applies every quota change to all brokers (omit --broker)", *id)
 	}

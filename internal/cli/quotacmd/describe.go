@@ -68,16 +68,17 @@ func (d *quotaDescribe) compare(broker int32, quotas []clientquota.Quota) {
 }
 
 func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity clientquota.Entity) error {
-	quotas, err := t.DescribeQuotas(ctx, entity)
+	layers, err := t.layers(ctx, entity)
 	if err != nil {
 		return err
 	}
+	quotas, described := make([]clientquota.Quota, len(layers)), make([]describedQuota, len(layers))
+	for i, l := range layers {
+		quotas[i] = clientquota.Quota{Entity: l.Entity, Values: l.Effective()}
+		described[i] = describedQuota{Quota: quotas[i], Expiring: l.Expiring}
+	}
 	if t.Pinned != nil {
 		d.compare(*t.Pinned, quotas)
-	}
-	described := make([]describedQuota, len(quotas))
-	for i, q := range quotas {
-		described[i].Quota = q
 	}
 	if d.allLevels && len(quotas) > 0 {
 		if err := d.addSources(ctx, t, described); err != nil {
@@ -91,6 +92,7 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 		d.Note("no quotas")
 	default:
 		d.printTable(described)
+		printExpiring(d.App, layers)
 	}
 	d.noteOtherQuotas(ctx, t, entity, quotas)
 	noteInactive(d.App, t, quotas)
@@ -144,6 +146,8 @@ type describedQuota struct {
 	clientquota.Quota
 	Base     clientquota.Values `json:"base,omitzero"`
 	Override clientquota.Values `json:"override,omitzero"`
+
+	Expiring []clientquota.Expiring `json:"expiring,omitempty"` // those of Values that end by themselves
 }
 
 // addSources uses the HTTP endpoint, because the Kafka API reports only

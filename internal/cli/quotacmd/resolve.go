@@ -90,6 +90,9 @@ func printResolution(a *app.App, r admin.Resolution) {
 		if q.BurstSeconds > 0 {
 			limit += fmt.Sprintf(", burst %gs", q.BurstSeconds)
 		}
+		if q.Expiry != nil {
+			limit += " until " + formatEnd(q.Expiry.At)
+		}
 		if q.Limit != nil && !q.Enforced {
 			limit += " (stored, not enforced)"
 		}
@@ -121,6 +124,8 @@ func hiddenBy(q report.Resolution, h report.Hidden) string {
 		return isSibling(winner) || slices.ContainsFunc(q.Hidden, isSibling)
 	}
 	switch {
+	case q.Expiry != nil && h.Level == q.Level && h.ClientIDPrefix == q.ClientIDPrefix:
+		return "the expiring value"
 	case h.Source != app.SourceOverride && (q.Limit == nil || has(app.SourceOverride)):
 		return "the override"
 	case h.Source == sourcePolicy && has(app.SourceBase):

@@ -64,7 +64,8 @@ func planState(ctx context.Context, broker *request.Broker, m *metadata.Image, c
 	for _, q := range quotas {
 		e := model.EntityOf(q.Components)
 		isInMemory := broker.Quotas.HasLocalOverrides() && broker.Quotas.HasOverride(e.User.Name)
-		s.Quotas = append(s.Quotas, tenantplan.Quota{Entity: e, Declared: !isInMemory && len(m.Quota(e).Values) == 0})
+		q := m.Quota(e)
+		s.Quotas = append(s.Quotas, tenantplan.Quota{Entity: e, Declared: !isInMemory && len(q.Values)+len(q.Expiring) == 0})
 	}
 	groups, groupsErr := broker.Groups.List(ctx, "")
 	for _, g := range groups {

@@ -88,6 +88,7 @@ func Component(s string) message.DescribeClientQuotasComponent {
 type journal struct {
 	enforcer *quota.Enforcer
 	Stored   map[kafka.Entity]model.Limits
+	expiring map[kafka.Entity][]model.Expiring
 	Takes    time.Duration
 	Fails    error
 	Kept     [][]quota.Setting
@@ -95,7 +96,7 @@ type journal struct {
 
 // Update implements quota.Store.
 func (j *journal) Update(_ context.Context, plan quota.Plan) error {
-	settings := plan(func(e kafka.Entity) model.Limits { return j.Stored[e] })
+	settings := plan(j.setting)
 	if len(settings) == 0 {
 		return nil
 	}
@@ -104,7 +105,7 @@ func (j *journal) Update(_ context.Context, plan quota.Plan) error {
 		return j.Fails
 	}
 	for _, s := range settings {
-		j.Stored[s.Entity] = s.Limits
+		j.Stored[s.Entity], j.expiring[s.Entity] = s.Limits, s.Expiring
 	}
 	j.Kept = append(j.Kept, settings)
 	j.enforcer.Apply(time.Now(), settings)
@@ -113,8 +114,18 @@ func (j *journal) Update(_ context.Context, plan quota.Plan) error {
 
 // Try implements quota.Store.
 func (j *journal) Try(_ context.Context, plan quota.Plan) error {
-	plan(func(e kafka.Entity) model.Limits { return j.Stored[e] })
+	plan(j.setting)
 	return nil
+}
+
+// CheckExpiring implements quota.Store.
+func (*journal) CheckExpiring(context.Context) error { return nil }
+
+// IsController implements quota.Store.
+func (*journal) IsController() bool { return true }
+
+func (j *journal) setting(e kafka.Entity) quota.Setting {
+	return quota.Setting{Entity: e, Limits: j.Stored[e], Expiring: j.expiring[e]}
 }
 
 func (r *Fixture) newQuotas(s Setup, log *zap.Logger) *quota.Enforcer {
@@ -122,7 +133,7 @@ func (r *Fixture) newQuotas(s Setup, log *zap.Logger) *quota.Enforcer {
 		return quota.New(model.User(), quota.DefaultOptions(), log, r.Registry)
 	}
 	quotas := quota.New(model.Kafka(*s.Windows), quota.DefaultOptions(), log, r.Registry)
-	r.Journal = journal{enforcer: quotas, Stored: map[kafka.Entity]model.Limits{}}
+	r.Journal = journal{enforcer: quotas, Stored: map[kafka.Entity]model.Limits{}, expiring: map[kafka.Entity][]model.Expiring{}}
 	quotas.SetStore(&r.Journal)
 	return quotas
 }

@@ -25,13 +25,19 @@ func auditQuota(c *request.Call, r quota.Result, validateOnly bool) {
 		return
 	}
 	fields := append(c.LogFields(), zap.String("entity", name()))
+	if !r.End.IsZero() {
+		fields = append(fields, zap.Time("end", r.End))
+	}
+	if len(r.Ended) > 0 {
+		fields = append(fields, zap.Strings("ends_expiring", r.Ended))
+	}
 	switch {
 	case validateOnly:
 		c.Broker.Audit.Info("quota change validated, not applied", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	default:
 		c.Broker.Audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 		warnOfSurprises(c, r, fields)
-		if c.Broker.Clustered() && c.Broker.Quotas.HasLocalOverrides() {
+		if c.Broker.Clustered() && c.Broker.Quotas.HasLocalOverrides() && !r.OnlyExpiring {
 			c.Broker.Audit.Warn("the quota change holds on this broker only, until it restarts "+
 				"(kaasd quota set sends it to each broker; quota.model=kafka stores it for all)", fields...)
 		}

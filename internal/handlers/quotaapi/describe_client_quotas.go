@@ -14,7 +14,8 @@ import (
 // filter validation, and a denial has no message. Entries is null on any error.
 //
 // Differs from Kafka: entries and values are sorted. A tenant's member may describe its own
-// quotas and the defaults, and an admin those of all members.
+// quotas and the defaults, and an admin those of all members. The entity type kafka.EntitySetBy lists
+// expiring values apart from those beneath.
 func DescribeClientQuotas(c *request.Call, req *message.DescribeClientQuotasRequest) (*message.DescribeClientQuotasResponse, error) {
 	visible, err := c.TenantClient().VisibleUsers(kafka.OpDescribeConfigs)
 	if visible != nil && asksForOthers(req, visible) {
@@ -24,7 +25,12 @@ func DescribeClientQuotas(c *request.Call, req *message.DescribeClientQuotasRequ
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.Code(err)}, nil
 	}
 	filter := model.Filter{Strict: req.Strict}
+	describe := c.Broker.Quotas.DescribeUsers
 	for _, requested := range req.Components {
+		if requested.EntityType == kafka.EntitySetBy {
+			describe = c.Broker.Quotas.DescribeLayers
+			continue
+		}
 		filter.Components = append(filter.Components, model.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
 	}
 	var users []string // nil for all
@@ -35,14 +41,20 @@ func DescribeClientQuotas(c *request.Call, req *message.DescribeClientQuotasRequ
 	if err := c.PrepareResponse(c.Broker.Quotas.CountMatches(filter, users) * bytesPerEntity); err != nil {
 		return nil, err
 	}
-	entries, err := c.Broker.Quotas.DescribeUsers(filter, users)
+	entries, err := describe(filter, users)
 	if err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.Code(err), ErrorMessage: request.ErrorMessage(err)}, nil
 	}
 	resp := &message.DescribeClientQuotasResponse{ErrorMessage: new(string), Entries: []message.DescribeClientQuotasResponseEntry{}}
 	for _, e := range entries {
-		if visible == nil || isVisibleQuota(e.Components, visible) {
+		if visible != nil && !isVisibleQuota(e.Components, visible) {
+			continue
+		}
+		if len(e.Values) > 0 {
 			resp.Entries = append(resp.Entries, describedQuota(e))
+		}
+		for _, x := range e.Expiring {
+			resp.Entries = append(resp.Entries, describedExpiring(e.Components, x, visible))
 		}
 	}
 	return resp, nil
@@ -75,4 +87,17 @@ func describedQuota(e quota.Entry) message.DescribeClientQuotasResponseEntry {
 		out.Values = append(out.Values, message.DescribeClientQuotasResponseValue{Key: v.Key, Value: v.Value})
 	}
 	return out
+}
+
+// describedExpiring returns the entry of an expiring value. A tenant's member learns no name of a user
+// that it may not see.
+func describedExpiring(parts []model.Component, x model.Expiring, visible func(user string) bool) message.DescribeClientQuotasResponseEntry {
+	author := model.Component{Type: kafka.EntitySetBy}
+	if visible == nil || visible(x.By) {
+		author.Name = &x.By
+	}
+	return describedQuota(quota.Entry{
+		Components: append(slices.Clip(parts), author),
+		Values:     []model.Value{{Key: x.Key, Value: x.Value}, {Key: kafka.QuotaEnd, Value: float64(x.End)}},
+	})
 }

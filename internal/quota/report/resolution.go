@@ -1,6 +1,8 @@
 package report
 
 import (
+	"time"
+
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 )
@@ -23,6 +25,14 @@ type AppliedLimit struct {
 	PerClient    bool    `json:"per_client,omitempty"`
 	PerBroker    bool    `json:"per_broker,omitempty"`
 	BurstSeconds float64 `json:"burst_seconds,omitempty"` // unless it is the default
+
+	Expiry *Expiry `json:"expiry,omitempty"`
+}
+
+// Expiry describes an override that ends by itself.
+type Expiry struct {
+	At    time.Time `json:"at"`
+	SetBy string    `json:"set_by"` // a user
 }
 
 // SharedResolution lists what applies to a client besides its enforced quotas.
@@ -65,6 +75,7 @@ type Resolution struct {
 
 	ClientIDPrefix string  `json:"client_id_prefix,omitempty"` // if Level is for a prefix
 	BurstSeconds   float64 `json:"burst_seconds,omitempty"`    // if a file sets it
+	Expiry         *Expiry `json:"expiry,omitempty"`
 }
 
 // UserOverride returns the value that the Kafka API has set for the user alone, if any.

@@ -6,6 +6,7 @@ import { quotaArgument, shellQuote } from "./format.js";
 import { command, hint } from "./widgets.js";
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
+const UNWRITABLE = "This client's name cannot be written on a command line.";
 
 /**
  * Returns one listener of each protocol on which an administrator may succeed, the most likely first.
@@ -81,11 +82,28 @@ export function tenantCommand(tenant, key, value, snapshot) {
  * @param {Status} status
  */
 export function quotaCommand(quota, settings, status) {
-  // An argument cannot contain NUL, and JSON has replaced invalid UTF-8 with U+FFFD.
-  const names = settings.flatMap(({ entity }) => Object.values(entity)).join();
-  if (names.includes("\0") || names.includes("\ufffd")) return hint("This client's name cannot be written on a command line.");
+  if (!settings.every(({ entity }) => isWritable(entity))) return hint(UNWRITABLE);
   const lines = settings.map(({ entity, limit }) => ["kaasd quota set", ...entityFlags(entity), quotaArgument(quota, limit)].join(" "));
   return kafkaCommand([...new Set(lines)].sort(), status);
+}
+
+/**
+ * Returns the command that removes one quota of an entity.
+ * @param {string} quota
+ * @param {Entity} entity
+ * @param {Status} status
+ */
+export function unsetCommand(quota, entity, status) {
+  return isWritable(entity) ? kafkaCommand([["kaasd quota unset", ...entityFlags(entity), quota].join(" ")], status) : hint(UNWRITABLE);
+}
+
+/**
+ * An argument cannot contain NUL, and JSON has replaced invalid UTF-8 with U+FFFD.
+ * @param {Entity} entity
+ */
+function isWritable(entity) {
+  const names = Object.values(entity).join();
+  return !names.includes("\0") && !names.includes("\ufffd");
 }
 
 /** @param {Entity} entity */

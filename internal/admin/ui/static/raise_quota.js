@@ -1,14 +1,14 @@
 // How to double the quota of a client, or of all clients of an application.
 
 /** @import { Child } from "./dom.js" */
-/** @import { Client, ClientName, Entity, Source, Status } from "./schema.js" */
+/** @import { Client, ClientName, Entity, Expiry, Source, Status } from "./schema.js" */
 import { get } from "./api.js";
-import { quotaCommand } from "./commands.js";
+import { quotaCommand, unsetCommand } from "./commands.js";
 import { h } from "./dom.js";
 import { count, policyFile, printable, shellQuote } from "./format.js";
 import { command, hint } from "./widgets.js";
 
-/** @typedef {{entity: Entity, limit: number, source?: Source}} Setting a quota, and where it is set */
+/** @typedef {{entity: Entity, limit: number, source?: Source, expiry?: Expiry}} Setting a quota, and where it is set */
 
 const MAX_CLIENT_ID_BYTES = 256; // /v1/usage truncates longer IDs
 const MAX_CLIENTS = 20; // that get a command each
@@ -48,7 +48,7 @@ export async function settingOf(client, quota) {
     "client-default": { client_default: true },
   };
   const entity = Object.assign({}, ...resolved.level.split("+").map((part) => parts[part]));
-  return { entity, limit: resolved.limit, source: resolved.source };
+  return { entity, limit: resolved.limit, source: resolved.source, expiry: resolved.expiry };
 }
 
 /**
@@ -132,6 +132,21 @@ export function enforceQuota({ user = "" }, source, status) {
   const lead = "It is only observed. When it fits the client's needs, ";
   const { file = "" } = status.credentials;
   if (source !== "base") return [hint(`${lead}remove "mode" from its entry under "quotas" in ${policyFile(status)}.`)];
-  if (/^-|[\0\ufffd]/.test(user)) return [hint(`${lead}remove "mode" from the user's "quotas" in ${file}.`)];
+  if (user.startsWith("-") || user.includes("\0") || user.includes("\ufffd")) return [hint(`${lead}remove "mode" from the user's "quotas" in ${file}.`)];
   return [hint(`${lead}enforce it:`), command(`kaasd user set ${shellQuote(user)} --mode enforce --file ${shellQuote(file)}`)];
+}
+
+/** @param {Expiry} expiry */
+export const describeExpiry = ({ at, set_by }) => printable(`set by ${set_by}, until ${new Date(at).toLocaleString()}`);
+
+/**
+ * Says who has set an expiring quota, and how to end it. A command that doubles it would make it last.
+ * @param {string} quota
+ * @param {Entity} entity
+ * @param {Expiry} expiry
+ * @param {Status} status
+ * @returns {Child[]}
+ */
+export function endEarly(quota, entity, expiry, status) {
+  return [hint(`It was ${describeExpiry(expiry)}. To end it now:`), unsetCommand(quota, entity, status)];
 }

@@ -9,6 +9,7 @@ import { h, render } from "../dom.js";
 import { bytes, elapsed, plural, printable, quotaValue } from "../format.js";
 import { clientKey, clientSamples, recordClient } from "../history.js";
 import { tenantLink } from "../links.js";
+import { describeExpiry } from "../raise_quota.js";
 import { explainRejection } from "../rejections.js";
 import { badge, card, dim, empty, inPool, name, rowCount, small, stateBadge, table } from "../widgets.js";
 
@@ -85,7 +86,7 @@ function limitTable({ quotas, shared = [] }, snapshot) {
   return table(rows, [
     { title: "Quota", cell: (r) => r.quota },
     { title: "Limit", number: true, cell: (r) => quotaValue(r.quota, r.limit) },
-    { title: "Set by", cell: (r) => [r.origin, small(sourceOf(r))] },
+    { title: "Set by", cell: (r) => [r.origin, small("expiry" in r && r.expiry ? describeExpiry(r.expiry) : sourceOf(r))] },
     { title: "Shared by", cell: (r) => h("p", {}, printable(r.shared_by ?? "")) },
     { title: "State", cell: (r) => badge(r.state, r.state === "enforced" ? "good" : "") },
   ]);
