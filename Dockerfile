@@ -88,7 +88,7 @@ ARG VERSION
 ARG REVISION=
 ARG SOURCE=
 LABEL org.opencontainers.image.title="kaasd" \
-      org.opencontainers.image.description="Kafka-compatible broker that several teams can share" \
+      org.opencontainers.image.description="Kafka-compatible broker built around client quotas" \
       org.opencontainers.image.source="$SOURCE" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION" \

@@ -6,7 +6,7 @@ section: net
 maintainer: The kaasd maintainers
 license: Apache-2.0
 description: |
-  Kafka-compatible broker that several teams can share
+  Kafka-compatible broker built around client quotas
   One static binary runs the broker and administers its tenants, quotas and users.
 contents:
   - {src: "${STAGE}/kaasd", dst: /usr/bin/kaasd, expand: true}

@@ -39,7 +39,7 @@ func Run(ctx context.Context, args []string, o app.Options) int {
 }
 
 func newRoot(a *app.App) *cobra.Command {
-	root := app.Group(a, "kaasd", "a Kafka-compatible broker that several teams can share",
+	root := app.Group(a, "kaasd", "a Kafka-compatible broker built around client quotas",
 		brokercmd.NewInit(a),
 		profilecmd.New(a),
 		brokercmd.NewStart(a),
@@ -62,6 +62,7 @@ func newRoot(a *app.App) *cobra.Command {
 		brokercmd.NewVersion(a),
 		newDocs(a),
 	)
+	root.Long = rootHelp
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)

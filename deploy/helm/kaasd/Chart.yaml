@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kaasd
-description: Kafka-compatible broker that several teams can share
+description: Kafka-compatible broker built around client quotas
 type: application
 version: 0.13.0
 appVersion: "0.13.0"

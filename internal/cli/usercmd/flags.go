@@ -166,6 +166,10 @@ password in its configuration. JSON output has that in other_credentials. If
 an override from the Kafka API hides a quota in the file, the command prints a
 note. The exit code is 0 in both cases.
 
+--client-address defaults to the address that the command has connected to, and
+up to four other live brokers. For a user of the file, give it as
+PROTOCOL://HOST:PORT. If the client file cannot be created, no password is set.
+
 With --wait, the command returns once the broker has the change, or fails after
 --timeout and leaves it in place. For a file, it waits until the broker at
 --http has loaded it, and fails if the user has another password that may take

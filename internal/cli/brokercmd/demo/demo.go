@@ -1,6 +1,6 @@
 // Package demo implements kaasd demo. It starts a temporary broker in this process
 // and measures the produce rate of three users: alice has a quota from the
-// credentials file, bob has one set through the Kafka API, and carol has none.
+// credentials file, bob has one set through the Kafka API, and carol's is only observed.
 // Two more users, shop and bank, each have a namespace with a topic of the same name.
 package demo
 
@@ -19,14 +19,16 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/server"
 )
 
-// BaseLimit is alice's produce quota in bytes per second.
+// BaseLimit is alice's produce quota, and the one that is observed for carol, in bytes per second.
 const BaseLimit = 1 << 20
 
 // Options configure a demo.
@@ -58,6 +60,9 @@ func Run(ctx context.Context, o Options, log *zap.Logger, use func(*Demo) error)
 	defer os.RemoveAll(dir)
 	d := &Demo{dir: dir, alice: newUser("alice", "base", BaseLimit), bob: newUser("bob", "override", o.OverrideLimit), carol: newUser("carol", "", 0)}
 	d.teams = []*user{newTeam("shop"), newTeam("bank")}
+	if !o.Serve { // there, the policy observes one of her applications
+		d.carol.source, d.carol.observed = "observed", BaseLimit
+	}
 	config := d.brokerConfig(o.Build)
 	if err := credstore.Edit(config.CredentialsFile, true, d.addUsers); err != nil {
 		return err
@@ -127,8 +132,9 @@ func (d *Demo) addUsers(doc *credstore.Document) error {
 			return err
 		}
 		change := credstore.Change{Scram: &credential}
-		if u == d.alice {
+		if u == d.alice || u.observed > 0 {
 			change.Quotas = map[string]float64{kafka.ProducerByteRate: BaseLimit}
+			change.Observe = new(u.observed > 0)
 		}
 		if err := doc.Add(u.name, change); err != nil {
 			return err
@@ -177,9 +183,27 @@ func (d *Demo) Measure(ctx context.Context, duration time.Duration) ([]Result, e
 		if err := u.consume(ctx, d.Address); err != nil {
 			return nil, interrupted(ctx, err)
 		}
-		results = append(results, u.result())
+		excess, err := d.excessOf(ctx, u)
+		if err != nil {
+			return nil, interrupted(ctx, err)
+		}
+		results = append(results, u.result(excess))
 	}
 	return results, nil
+}
+
+// excessOf returns the bytes that the broker has counted above a user's observed quota.
+func (d *Demo) excessOf(ctx context.Context, u *user) (excess int64, err error) {
+	endpoint, err := client.NewHTTP(client.HTTPOptions{URL: "http://" + d.HTTPAddress})
+	if err != nil {
+		return 0, err
+	}
+	var usage report.Usage
+	_, err = endpoint.GetJSON(ctx, "/v1/usage?user="+u.name, &usage)
+	for _, c := range usage.Clients {
+		excess += c.Produce.ExcessBytes
+	}
+	return excess, err
 }
 
 // Logins holds the paths of --command-config files.

@@ -35,7 +35,7 @@ func TestResultCheck(t *testing.T) {
 		{Limit: 100, Measured: 50, ThrottledSeconds: 1}:  "bob: 50 B/s is not within 10% of 100 B/s",
 		{Limit: 100, Measured: 100}:                      "bob: never throttled",
 		{Measured: 1 << 30}:                              "",
-		{ThrottledSeconds: 1}:                            "bob: throttled for 1 s without a quota",
+		{ThrottledSeconds: 1}:                            "bob: throttled for 1 s without an enforced quota",
 		{Records: 7, Fetched: 6}:                         "bob: fetched 6 of 7 records",
 	} {
 		r.User = "bob"

@@ -16,7 +16,9 @@ type Result struct {
 	Quota            string  `json:"quota"`
 	Source           string  `json:"source,omitempty"`
 	Limit            float64 `json:"limit,omitempty"` // bytes per second
-	Measured         float64 `json:"measured"`        // bytes per second
+	ObservedLimit    float64 `json:"observed_limit,omitempty"`
+	ExcessBytes      int64   `json:"observed_excess_bytes,omitempty"`
+	Measured         float64 `json:"measured"` // bytes per second
 	ThrottledSeconds float64 `json:"throttled_seconds"`
 	Records          int64   `json:"records"`
 	Fetched          int64   `json:"fetched"`
@@ -24,10 +26,10 @@ type Result struct {
 	Failure          string  `json:"fault,omitempty"`
 }
 
-func (u *user) result() Result {
+func (u *user) result(excess int64) Result {
 	rate, throttled := u.meter.read()
 	r := Result{
-		User: u.name, Quota: clientquota.Produce.Short, Source: u.source, Limit: u.limit,
+		User: u.name, Quota: clientquota.Produce.Short, Source: u.source, Limit: u.limit, ObservedLimit: u.observed, ExcessBytes: excess,
 		Measured: rate, ThrottledSeconds: throttled.Seconds(), Records: u.acked.Load(), Fetched: u.fetched,
 	}
 	r.Failure = r.check()
@@ -41,7 +43,7 @@ func (r Result) check() string {
 	case r.Fetched != r.Records:
 		return fmt.Sprintf("%s: fetched %d of %d records", r.User, r.Fetched, r.Records)
 	case r.Limit == 0 && r.ThrottledSeconds > 0:
-		return fmt.Sprintf("%s: throttled for %g s without a quota", r.User, r.ThrottledSeconds)
+		return fmt.Sprintf("%s: throttled for %g s without an enforced quota", r.User, r.ThrottledSeconds)
 	case r.Limit == 0:
 	case r.ThrottledSeconds == 0:
 		return r.User + ": never throttled"
@@ -56,8 +58,11 @@ func WriteTable(w io.Writer, results []Result) {
 	rows := [][]string{{"USER", "QUOTA", "SOURCE", "LIMIT", "MEASURED", "THROTTLED", "ok"}}
 	for _, r := range results {
 		limit, throttled := "-", "0 s"
-		if r.Limit > 0 {
-			limit = bytesize.Approx(r.Limit) + "/s"
+		if rate := cmp.Or(r.Limit, r.ObservedLimit); rate > 0 {
+			limit = bytesize.Approx(rate) + "/s"
+		}
+		if r.ExcessBytes > 0 {
+			throttled += fmt.Sprintf(" (%s too much)", bytesize.Approx(float64(r.ExcessBytes)))
 		}
 		if r.ThrottledSeconds > 0 {
 			throttled = fmt.Sprintf("%.1f s", r.ThrottledSeconds)

@@ -27,8 +27,9 @@ const (
 type user struct {
 	name, password string
 	topic          string
-	source         string  // of the quota: base, override or empty
-	limit          float64 // bytes per second; 0 without a quota
+	source         string  // of the quota: base, override, observed or empty
+	limit          float64 // bytes per second; 0 without an enforced quota
+	observed       float64 // bytes per second of an observed quota, or 0
 
 	acked   atomic.Int64 // records
 	fetched int64        // records
