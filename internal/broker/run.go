@@ -88,7 +88,7 @@ func (b *Broker) services() []service {
 		{"server", b.server.Run},
 		{"fetch sessions", b.handlers.Fetch.ExpireSessions},
 		{"trim log", b.handlers.Topics.LogTrims},
-	}, b.fileServices(), []service{
+	}, b.peakService(), b.fileServices(), []service{
 		{"replaced passwords", b.handlers.Access.RetryReplacements},
 		{"quotas", b.quotas.Run},
 		{"stored tenants", b.watchAuthorizer},

@@ -104,7 +104,7 @@ func (e *Enforcer) scrapeUsage() usage.Scrape {
 func (e *Enforcer) Peaks(now time.Time) usage.Peaks {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
-	peaks := e.shared.clients.Peaks(now.Sub(e.clock.Start), e.ticksOf(now))
+	peaks := e.shared.clients.Peaks(now, e.ticksOf(now))
 	peaks.BurstSeconds = e.model.Rules[model.Produce].Burst.Seconds()
 	return peaks
 }

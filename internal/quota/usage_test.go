@@ -115,7 +115,7 @@ func TestThrottledShareIsSteadyDuringLongMutes(t *testing.T) {
 	})
 }
 
-func TestPeaksAreOneMinuteRatesOfOneDay(t *testing.T) {
+func TestPeaksAreOneMinuteRatesOfAMonth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnforcer()
 		run := func(clientID string, seconds, rate int) {
@@ -136,11 +136,11 @@ func TestPeaksAreOneMinuteRatesOfOneDay(t *testing.T) {
 		run("a", 100, 1000)
 		run("b", 30, 3000)
 		check("after a short burst of another client ID", 2000)
-		time.Sleep(23 * time.Hour)
+		time.Sleep(31 * 24 * time.Hour)
 		run("a", 120, 500)
-		check("after 23 hours", 2000)
-		time.Sleep(time.Hour)
-		check("after 24 hours", 500)
+		check("after 31 days", 2000)
+		time.Sleep(24 * time.Hour)
+		check("after 32 days", 500)
 		e.shared.sample(e.ticksOf(time.Now()))
 		if s := e.Usage(time.Now(), report.UsageFilter{}).Summary; s.Clients != 0 {
 			t.Errorf("%d clients after quota.idle, want none", s.Clients)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"kaasd/internal/quota/model"
-	"kaasd/internal/quota/usage"
 )
 
 // The functions in this file combine the views of a cluster's brokers. Rates and counters
@@ -107,33 +106,6 @@ func Each[T, F any](items []T, field func(T) F) []F {
 		fields[i] = field(item)
 	}
 	return fields
-}
-
-// MergePeaks returns the peaks that a limit must allow: their sum if the brokers share it,
-// and otherwise the highest.
-func MergePeaks(parts []usage.Peaks, clusterWide bool) usage.Peaks {
-	merge := func(list func(usage.Peaks) []usage.Peak) []usage.Peak {
-		peaks := MergeBy(Each(parts, list), func(p usage.Peak) string { return p.Name }, func(copies []usage.Peak) usage.Peak {
-			peak := copies[0]
-			for _, p := range copies[1:] {
-				peak.Produce = combine(peak.Produce, p.Produce, !clusterWide)
-				peak.Fetch = combine(peak.Fetch, p.Fetch, !clusterWide)
-				peak.ProduceSecond = combine(peak.ProduceSecond, p.ProduceSecond, !clusterWide)
-				peak.FetchSecond = combine(peak.FetchSecond, p.FetchSecond, !clusterWide)
-				peak.Throttled = peak.Throttled || p.Throttled
-			}
-			return peak
-		})
-		slices.SortFunc(peaks, func(a, b usage.Peak) int { return cmp.Compare(a.Name, b.Name) })
-		return peaks
-	}
-	return usage.Peaks{
-		MeasuredSeconds: slices.Min(Each(parts, func(p usage.Peaks) float64 { return p.MeasuredSeconds })),
-		BurstSeconds:    slices.Min(Each(parts, func(p usage.Peaks) float64 { return p.BurstSeconds })),
-		Users:           merge(func(p usage.Peaks) []usage.Peak { return p.Users }),
-		ClientIDs:       merge(func(p usage.Peaks) []usage.Peak { return p.ClientIDs }),
-		Applications:    merge(func(p usage.Peaks) []usage.Peak { return p.Applications }),
-	}
 }
 
 // MergePolicy combines the shared limits. If the policies differ, the first broker's settings are shown.

@@ -4,18 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"time"
+	"unsafe"
 
-	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-)
-
-const (
-	// peakHours is how long peaks are kept.
-	peakHours = 24
-	// The one-minute window advances in peakSteps steps.
-	peakSteps     = 12
-	peakStepTicks = 60 * bucket.Second / peakSteps
-	stepsPerHour  = 60 * peakSteps
 )
 
 // Peak is the highest one-minute rate of a user, client ID or application, in bytes per second.
@@ -29,25 +20,45 @@ type Peak struct {
 	// The bytes of the busiest second.
 	ProduceSecond float64 `json:"produce_second"`
 	FetchSecond   float64 `json:"fetch_second"`
+
+	ProduceLimited Limited   `json:"produce_limited,omitzero"`
+	FetchLimited   Limited   `json:"fetch_limited,omitzero"`
+	LastActiveAt   time.Time `json:"last_active_at,omitzero"`
 }
 
-// Peaks lists the peaks of up to 24 hours by name.
+// Limited is what limits of any kind have done to the traffic of one direction, or would have done.
+type Limited struct {
+	ThrottledSeconds float64   `json:"throttled_seconds,omitempty"`
+	ExcessBytes      float64   `json:"observed_excess_bytes,omitempty"`
+	LastThrottledAt  time.Time `json:"last_throttled_at,omitzero"`
+	LastExcessAt     time.Time `json:"last_excess_at,omitzero"`
+}
+
+// Peaks lists the peaks of today and the 31 days before it, by name.
 type Peaks struct {
-	MeasuredSeconds float64 `json:"measured_seconds"`
-	Users           []Peak  `json:"users"`
-	ClientIDs       []Peak  `json:"client_ids"`
-	Applications    []Peak  `json:"applications"`
-	BurstSeconds    float64 `json:"burst_seconds"` // of a user's quota
+	Since           time.Time `json:"since"`
+	MeasuredSeconds float64   `json:"measured_seconds"`
+	Incomplete      bool      `json:"incomplete,omitempty"` // the users with the lowest peaks did not fit into memory
+	Total           Peak      `json:"total"`                // of all clients together
+	Users           []Peak    `json:"users"`
+	ClientIDs       []Peak    `json:"client_ids"`
+	Applications    []Peak    `json:"applications"`
+	BurstSeconds    float64   `json:"burst_seconds"` // of a user's quota
 }
 
-// Peaks returns the peak rates of a table that has existed for uptime.
-func (t *Table[T]) Peaks(uptime time.Duration, now int64) Peaks {
-	for _, r := range t.records {
-		t.flush(r, now)
-	}
+// Peaks returns the peak rates. wall is the time of day at the tick now.
+func (t *Table[T]) Peaks(wall time.Time, now int64) Peaks {
+	t.flushAll(wall, now)
+	b := &t.peaks
+	oldest := int64(dayOf(b.unix)-peakDays) * secondsPerDay
+	since := max(b.since, oldest)
 	p := Peaks{
-		MeasuredSeconds: min(uptime, peakHours*time.Hour).Seconds(),
-		Users:           t.userPeaks.list(now), ClientIDs: t.clientPeaks.list(now), Applications: t.applicationPeaks.list(now),
+		Since: time.Unix(since, 0).UTC(), MeasuredSeconds: float64(b.unix - since),
+		Incomplete: b.users.evictedAt > oldest,
+		Users:      b.users.list(b.unix, now), ClientIDs: b.clientIDs.list(b.unix, now), Applications: b.applications.list(b.unix, now),
+	}
+	if total := b.total.list(b.unix, now); len(total) > 0 {
+		p.Total = total[0]
 	}
 	for _, peaks := range [][]Peak{p.Users, p.ClientIDs, p.Applications} {
 		slices.SortFunc(peaks, func(a, b Peak) int { return cmp.Compare(a.Name, b.Name) })
@@ -55,108 +66,119 @@ func (t *Table[T]) Peaks(uptime time.Duration, now int64) Peaks {
 	return p
 }
 
-// peakTable tracks a bounded number of names and prefers the highest peaks.
-type peakTable struct {
-	byName   map[string]*peakHistory
-	capacity int
+func (t *Table[T]) flushAll(wall time.Time, now int64) {
+	t.peaks.setTime(wall)
+	for _, r := range t.records {
+		t.flush(r, now)
+	}
 }
 
-func newPeakTable(capacity int) peakTable { return peakTable{map[string]*peakHistory{}, capacity} }
+// allPeaks is the part of a Table that outlasts a restart. Its times are Unix seconds.
+type allPeaks struct {
+	since   int64 // when measuring began
+	unix    int64 // the time of the latest sample
+	changed bool  // since it was last encoded
 
-func (t *peakTable) add(name string, k model.Kind, bytes int64, throttled bool, now int64) {
+	total, users, clientIDs, applications peakTable
+}
+
+// newPeaks divides the bytes among the tables. Users get most, because quotas are suggested for them.
+func newPeaks(bytes int) allPeaks {
+	now := time.Now().Unix()
+	return allPeaks{
+		since: now, unix: now, total: newPeakTable(1 << 20),
+		users: newPeakTable(bytes * 2 / 3), clientIDs: newPeakTable(bytes / 6), applications: newPeakTable(bytes / 6),
+	}
+}
+
+func (b *allPeaks) tables() [4]*peakTable {
+	return [...]*peakTable{&b.total, &b.users, &b.clientIDs, &b.applications}
+}
+
+func (b *allPeaks) setTime(wall time.Time) {
+	b.unix = wall.Unix()
+	b.since = min(b.since, b.unix) // the clock may have been set back
+}
+
+// add counts the traffic of a client under each of its names.
+func (b *allPeaks) add(c Key, application string, k model.Kind, s peakSample, now int64) {
+	b.changed = true
+	names := [...]string{"", c.User, c.ClientID, application}
+	for i, t := range b.tables() {
+		h := t.ensure(names[i], b.unix, now)
+		t.bytes -= h.bytes()
+		h.add(k, s, b.unix, now)
+		t.bytes += h.bytes()
+	}
+}
+
+// peakTable tracks as many names as fit into its memory, and prefers the highest peaks.
+type peakTable struct {
+	byName          map[string]*peakHistory
+	bytes, maxBytes int
+	evictedAt       int64
+}
+
+func newPeakTable(maxBytes int) peakTable {
+	return peakTable{byName: map[string]*peakHistory{}, maxBytes: maxBytes}
+}
+
+// entryBytes is the memory of a name, without its days.
+func entryBytes(name string) int {
+	const mapSlot = 48
+	return mapSlot + len(name) + int(unsafe.Sizeof(peakHistory{}))
+}
+
+func (t *peakTable) ensure(name string, unix, now int64) *peakHistory {
+	if t.bytes > t.maxBytes {
+		t.evictLowest(unix, now)
+	}
 	h := t.byName[name]
 	if h == nil {
-		if len(t.byName) > t.capacity {
-			t.evictLowest(now)
-		}
-		h = &peakHistory{stepAt: now - bucket.Second/2, secondAt: now} // the traffic began within the last second
+		h = newPeakHistory(now)
 		t.byName[name] = h
+		t.bytes += entryBytes(name)
 	}
-	h.add(k, bytes, throttled, now)
+	return h
 }
 
-func (t *peakTable) evictLowest(now int64) {
-	peaks := t.list(now)
-	slices.SortFunc(peaks, func(a, b Peak) int { return cmp.Compare(a.Produce+a.Fetch, b.Produce+b.Fetch) })
-	for _, p := range peaks[:max(len(peaks)-t.capacity*3/4, 0)] {
-		delete(t.byName, p.Name)
+// evictLowest frees a quarter of the memory, which spreads the cost of sorting over many names.
+func (t *peakTable) evictLowest(unix, now int64) {
+	type ranked struct {
+		name string
+		rate float64
 	}
+	all := make([]ranked, 0, len(t.byName))
+	for name, h := range t.byName {
+		p := h.peak(name, unix, now)
+		all = append(all, ranked{name, p.Produce + p.Fetch})
+	}
+	slices.SortFunc(all, func(a, b ranked) int { return cmp.Compare(a.rate, b.rate) })
+	for _, r := range all {
+		if t.bytes <= t.maxBytes*3/4 {
+			return
+		}
+		if r.rate > 0 {
+			t.evictedAt = unix
+		}
+		t.remove(r.name)
+	}
+}
+
+func (t *peakTable) remove(name string) {
+	t.bytes -= entryBytes(name) + t.byName[name].bytes()
+	delete(t.byName, name)
 }
 
 // list returns the peaks in no order, and drops names whose peaks have expired.
-func (t *peakTable) list(now int64) []Peak {
+func (t *peakTable) list(unix, now int64) []Peak {
 	peaks := make([]Peak, 0, len(t.byName))
 	for name, h := range t.byName {
-		if p := h.peak(name, now); p.Produce+p.Fetch > 0 {
+		if p := h.peak(name, unix, now); p.Produce+p.Fetch > 0 {
 			peaks = append(peaks, p)
 		} else {
-			delete(t.byName, name)
+			t.remove(name)
 		}
 	}
 	return peaks
-}
-
-// peakHistory holds two ring buffers that are indexed by the time since the first
-// traffic.
-type peakHistory struct {
-	step   int64                                // number of the current step
-	stepAt int64                                // ticks: when it began
-	minute [peakSteps][model.Directions]float32 // bytes
-	hours  [peakHours]hourPeak
-
-	second   [model.Directions]float32 // bytes
-	secondAt int64                     // ticks: when it began
-}
-
-type hourPeak struct {
-	bytes     [model.Directions]float32 // of the busiest minute
-	second    [model.Directions]float32 // of the busiest second
-	throttled bool
-}
-
-// advance clears the steps and hours that have left their windows.
-func (h *peakHistory) advance(now int64) {
-	steps := int64(bucket.Age(h.stepAt, now) / bucket.ToDuration(peakStepTicks))
-	for i := range min(steps, peakSteps) {
-		clear(h.minute[(h.step+1+i)%peakSteps][:])
-	}
-	hour := h.step / stepsPerHour
-	h.step, h.stepAt = h.step+steps, h.stepAt+steps*peakStepTicks
-	for i := range min(h.step/stepsPerHour-hour, peakHours) {
-		h.hours[(hour+1+i)%peakHours] = hourPeak{}
-	}
-}
-
-func (h *peakHistory) add(k model.Kind, bytes int64, throttled bool, now int64) {
-	h.advance(now)
-	h.minute[h.step%peakSteps][k] += float32(bytes)
-	var sum float32
-	for _, step := range h.minute {
-		sum += step[k]
-	}
-	if bucket.Age(h.secondAt, now) > time.Second/2 { // samples are about a second apart
-		clear(h.second[:])
-		h.secondAt = now
-	}
-	h.second[k] += float32(bytes)
-	hour := &h.hours[h.step/stepsPerHour%peakHours]
-	hour.second[k] = max(hour.second[k], h.second[k])
-	hour.bytes[k], hour.throttled = max(hour.bytes[k], sum), hour.throttled || throttled
-}
-
-func (h *peakHistory) peak(name string, now int64) Peak {
-	h.advance(now)
-	span := time.Minute.Seconds()
-	if h.step < peakSteps {
-		span = max(bucket.ToSeconds(h.step*peakStepTicks+now-h.stepAt), 1)
-	}
-	p := Peak{Name: name}
-	for _, hour := range h.hours {
-		p.Produce = max(p.Produce, float64(hour.bytes[model.Produce])/span)
-		p.Fetch = max(p.Fetch, float64(hour.bytes[model.Fetch])/span)
-		p.ProduceSecond = max(p.ProduceSecond, float64(hour.second[model.Produce]))
-		p.FetchSecond = max(p.FetchSecond, float64(hour.second[model.Fetch]))
-		p.Throttled = p.Throttled || hour.throttled
-	}
-	return p
 }

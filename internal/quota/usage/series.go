@@ -29,7 +29,7 @@ const (
 func (r *Client[T]) weight(now int64) float64 {
 	weight := 1 + r.recent
 	for k, flushed := range r.flushed {
-		weight += float64(r.Bytes[k].units.Load() - flushed)
+		weight += float64(r.Bytes[k].units.Load() - flushed[unitsCount])
 	}
 	switch {
 	case !r.series.exported:

@@ -34,10 +34,10 @@ type Client[T any] struct {
 	Rejection   LastRejection
 	State       T // the caller's state of the client
 
-	open     int                     // connections
-	closedAt int64                   // ticks: when a connection last closed
-	flushed  [model.Directions]int64 // bytes already added to recent and to the peaks
-	recent   float64                 // bytes, multiplied by recentDecay each second
+	open     int                             // connections
+	closedAt int64                           // ticks: when a connection last closed
+	flushed  [model.Directions]bucket.Counts // already added to recent and to the peaks
+	recent   float64                         // bytes, multiplied by recentDecay each second
 	series   clientSeries
 
 	previous, next *Client[T] // of the same user
@@ -68,15 +68,18 @@ type Table[T any] struct {
 	users  map[string]*userSeries // at most capacity
 	folded Values                 // the series whose user is kafka.OtherLabel
 
-	userPeaks, clientPeaks, applicationPeaks peakTable
+	peaks allPeaks
 }
 
-// NewTable returns a table for capacity disconnected clients, and as many peaks.
+// peakBytesPerClient is the part of limit.ClientUsageBytes that is for peaks.
+const peakBytesPerClient = 1800
+
+// NewTable returns a table for capacity disconnected clients, and their part of the memory for peaks.
 func NewTable[T any](capacity int) *Table[T] {
 	return &Table[T]{
 		records: map[Key]*Client[T]{}, users: map[string]*userSeries{}, capacity: capacity,
 		firstOfUser: map[string]*Client[T]{},
-		userPeaks:   newPeakTable(capacity), clientPeaks: newPeakTable(capacity), applicationPeaks: newPeakTable(capacity),
+		peaks:       newPeaks(capacity * peakBytesPerClient),
 	}
 }
 
@@ -188,23 +191,23 @@ func (t *Table[T]) evict(r *Client[T], now int64) {
 func (t *Table[T]) flush(r *Client[T], now int64) {
 	throttled := r.Requests.ThrottledWithin(bucket.RateWindow, now)
 	for k := range model.Kind(model.Directions) {
-		n := r.Bytes[k].units.Load() - r.flushed[k]
+		total := r.Bytes[k].current(now)
+		counts := total.Minus(r.flushed[k])
 		// A mute can begin just after the bytes that caused it were flushed.
-		mutedSince := throttled && r.flushed[k] > 0
-		if n == 0 && !mutedSince {
+		mutedSince := throttled && r.flushed[k][unitsCount] > 0
+		if counts == (bucket.Counts{}) && !mutedSince {
 			continue
 		}
-		r.flushed[k] += n
-		r.recent += float64(n)
-		t.userPeaks.add(r.User, k, n, throttled, now)
-		t.clientPeaks.add(r.ClientID, k, n, throttled, now)
-		t.applicationPeaks.add(r.Application, k, n, throttled, now)
+		r.flushed[k] = total
+		r.recent += float64(counts[unitsCount])
+		t.peaks.add(r.Key, r.Application, k, peakSample{counts, throttled}, now)
 	}
 }
 
 // Sample updates the rates and evicts the clients that disconnected idle ago. Call it
 // once per second.
 func (t *Table[T]) Sample(idle time.Duration, now int64) {
+	t.peaks.setTime(time.Now())
 	for _, counter := range t.other.counters() {
 		counter.Sample(now)
 	}
