@@ -32,7 +32,7 @@ var wordBudgets = map[string]int{
 	"docs/reference/failures.md":      3050,
 	"docs/reference/file-formats.md":  1200,
 	"docs/reference/glossary.md":      550,
-	"docs/reference/http-api.md":      1200,
+	"docs/reference/http-api.md":      1300,
 	"docs/reference/limits.md":        7200,
 	"docs/reference/metrics.md":       3000,
 	"docs/reference/settings.md":      5000,

@@ -9,6 +9,7 @@
 //	/v1/quotas           quotas and usage by entity
 //	/v1/quotas/resolve   effective quotas of a client or IP address
 //	/v1/usage            usage by user and client ID
+//	/v1/quotas/review    quotas beside peak rates
 //	/v1/usage/peaks      peak one-minute rates
 //	/v1/policy           pools, topic rules and the broker total
 //	/v1/tenants          what each tenant holds, and its limits

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 	"kaasd/internal/storage/vfs"
 )
@@ -58,4 +60,9 @@ func (b *Broker) peaks(now time.Time) usage.Peaks {
 		peaks.Users = slices.DeleteFunc(peaks.Users, func(p usage.Peak) bool { return !b.userExists(file, p.Name) })
 	}
 	return peaks
+}
+
+func (b *Broker) review(peaks usage.Peaks, user *string) report.Review {
+	logins := slices.AppendSeq(append(b.apiUsers(), b.configuredUsers()...), maps.Keys(b.credentials.Snapshot().Users))
+	return b.quotas.Review(logins, peaks, user)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,9 @@ type Document struct {
 	top   object
 	users []object
 
-	original []byte // compact, before the change
+	original  []byte          // compact, before the change
+	hasQuotas map[string]bool // by user, before the change
+	index     map[string]int  // see find; nil until that needs it
 }
 
 // Change describes an update to a user. At most one of Scram, TLSCN and ServiceAccount
@@ -43,8 +46,13 @@ func parseDocument(data []byte) (*Document, error) {
 	if isEmpty(data) {
 		return &Document{top: object{{"version", json.RawMessage("1")}}}, nil
 	}
-	if _, _, err := Parse(data); err != nil {
+	file, _, err := Parse(data)
+	if err != nil {
 		return nil, err
+	}
+	hasQuotas := make(map[string]bool, len(file.Users))
+	for name, u := range file.Users {
+		hasQuotas[name] = u.HasQuotas()
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {
@@ -58,7 +66,7 @@ func parseDocument(data []byte) (*Document, error) {
 	if err := json.Unmarshal(top.get("users"), &entries); err != nil {
 		return nil, err
 	}
-	d := &Document{top: top}
+	d := &Document{top: top, hasQuotas: hasQuotas}
 	for _, entry := range entries {
 		user, err := parseObject(entry)
 		if err != nil {
@@ -71,6 +79,9 @@ func parseDocument(data []byte) (*Document, error) {
 
 // Changed reports whether the document differs from the file that Edit has read.
 func (d *Document) Changed() bool { return !bytes.Equal(d.compact(), d.original) }
+
+// UsersWithQuotas returns the users of the file that Edit has read, and for each whether it has a quota of any kind.
+func (d *Document) UsersWithQuotas() map[string]bool { return maps.Clone(d.hasQuotas) }
 
 // compact returns the file without white space.
 func (d *Document) compact() []byte {
@@ -102,11 +113,17 @@ func (d *Document) text() ([]byte, error) {
 
 // find returns the index of the last entry for name, which is the effective one, or -1.
 func (d *Document) find(name string) int {
-	for i, u := range slices.Backward(d.users) {
-		var username string
-		if json.Unmarshal(u.get("username"), &username) == nil && username == name {
-			return i
+	if d.index == nil {
+		d.index = make(map[string]int, len(d.users))
+		for i, u := range d.users {
+			var username string
+			if json.Unmarshal(u.get("username"), &username) == nil {
+				d.index[username] = i
+			}
 		}
+	}
+	if i, found := d.index[name]; found {
+		return i
 	}
 	return -1
 }
@@ -127,6 +144,7 @@ func (d *Document) Add(name string, c Change) error {
 	case c.credentialCount() == 0:
 		return fmt.Errorf("user %s needs a password, a TLS name or a service account", strconv.Quote(name))
 	}
+	d.index[name] = len(d.users)
 	d.users = append(d.users, object{{"username", quoted(name)}})
 	return d.Set(name, c)
 }
@@ -153,9 +171,12 @@ func (d *Document) Set(name string, c Change) error {
 
 // owner returns the user that has tlsCN.
 func (d *Document) owner(tlsCN string) (name string, ok bool) {
+	if tlsCN == "" {
+		return "", false
+	}
 	for _, u := range slices.Backward(d.users) {
 		var cn string
-		if tlsCN == "" || json.Unmarshal(u.get("tlsCN"), &cn) != nil || cn != tlsCN {
+		if json.Unmarshal(u.get("tlsCN"), &cn) != nil || cn != tlsCN {
 			continue
 		}
 		err := json.Unmarshal(u.get("username"), &name)
@@ -171,6 +192,7 @@ func (d *Document) Remove(name string) error {
 	}
 	for i := d.find(name); i >= 0; i = d.find(name) {
 		d.users = slices.Delete(d.users, i, i+1)
+		d.index = nil
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ type quotaDescribe struct {
 	*app.App
 	target    quotaOptions
 	allLevels bool
+	usage     bool
 
 	first     *brokerQuotas // of the first selected broker
 	differing []int32       // the brokers that list other quotas
@@ -32,6 +33,8 @@ type brokerQuotas struct {
 func newQuotaDescribe(a *app.App) *cobra.Command {
 	d := &quotaDescribe{App: a}
 	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: app.NoArgs, RunE: d.run}
+	c.Long = "List all quotas, or those of one entity.\n\n" + usageHelp
+	c.Flags().BoolVar(&d.usage, "usage", false, "show each login's quotas beside its peak rates, throttled time and excess")
 	addQuotaFlags(c, &d.target)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials or policy file) and override (API) values; uses kaasd's HTTP endpoint")
@@ -42,6 +45,9 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	entity, err := entityFromFlags(c)
 	if err != nil {
 		return err
+	}
+	if d.usage {
+		return d.describeUsage(c, entity)
 	}
 	err = printEachQuotaTarget(d.App, c.Context(), d.target, func(t *quotaTarget) error {
 		return d.describe(c.Context(), t, entity)

@@ -3,7 +3,6 @@ package quotacmd
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/config"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
@@ -63,8 +61,8 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 		interval time.Duration
 		want     float64
 	}{
-		{"user", 1_500_000, time.Minute, 2304 << 10},
-		{"kafka", 1_500_000, time.Minute, 220 << 10},
+		{"user", 1_500_000, time.Minute, 37 << 10},
+		{"kafka", 1_500_000, time.Minute, 37 << 10},
 		{"user", 100_000, time.Second, 147 << 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -74,9 +72,10 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 			go e.Run(t.Context())
 			client := e.Client("billing", "app")
 			defer client.Close()
+			throttled := false
 			send := func() {
 				for range 3 * time.Minute / c.interval {
-					client.Charge(model.Produce, c.bytes, time.Now())
+					throttled = client.Charge(model.Produce, c.bytes, time.Now()).Muted() || throttled
 					time.Sleep(c.interval)
 				}
 			}
@@ -85,16 +84,14 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 
 			var text bytes.Buffer
 			newSuggestion(e.Peaks(time.Now()), suggestOptions{headroom: 1.5}).writeYAML(&text)
-			field := regexp.MustCompile(`"quotas": .*`).FindString(text.String())
-			file, _, err := credstore.Parse([]byte(`{"users": [{"username": "billing", "authType": "external", ` + field + `}]}`))
+			p, err := policy.Parse("suggested", bytes.ReplaceAll(text.Bytes(), []byte("observe"), []byte("enforce")), cfg.Rules().CheckQuota)
 			if err != nil {
 				t.Fatalf("%v in:\n%s", err, &text)
 			}
-			quotas := file.Users["billing"].Quotas
-			e.SetBase(map[string]model.Limits{"billing": quotas}, nil)
+			e.SetPolicy(p)
 			send()
-			if throttled := e.Peaks(time.Now()).Users[0].Throttled; throttled || quotas[kafka.ProducerByteRate] != c.want {
-				t.Errorf("%+v: got %v and throttled=%t, want no throttle", c, quotas, throttled)
+			if got := p.Quotas[kafka.UserEntity("billing")][kafka.ProducerByteRate]; throttled || got != c.want {
+				t.Errorf("%+v: got %v and throttled=%t, want no throttle", c, got, throttled)
 			}
 		})
 	}

@@ -59,13 +59,9 @@ func ReadCredentials(a *app.App, file, selector string) (path string, data []byt
 	}
 	data, err = credstore.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil, missingCredentials(path, selector)
+		return "", nil, app.MissingCredentials(path, selector)
 	}
 	return path, data, exit.Wrap(exit.Input, err)
-}
-
-func missingCredentials(path, selector string) error {
-	return exit.Errorf(exit.Input, "%s: no such file (create it with kaasd user add, or select another with %s)", path, selector)
 }
 
 type credentialsFinding struct {

@@ -11,12 +11,7 @@ import (
 // MergePeaks returns the peaks that a limit must allow: their sum if the brokers share it,
 // and otherwise the highest.
 func MergePeaks(parts []usage.Peaks, clusterWide bool) usage.Peaks {
-	mergeOne := func(copies []usage.Peak) (peak usage.Peak) {
-		for _, p := range copies {
-			peak = combinePeaks(p, peak, !clusterWide)
-		}
-		return peak
-	}
+	mergeOne := func(copies []usage.Peak) usage.Peak { return foldPeaks(copies, !clusterWide) }
 	merge := func(list func(usage.Peaks) []usage.Peak) []usage.Peak {
 		peaks := MergeBy(Each(parts, list), func(p usage.Peak) string { return p.Name }, mergeOne)
 		slices.SortFunc(peaks, func(a, b usage.Peak) int { return cmp.Compare(a.Name, b.Name) })
@@ -33,6 +28,16 @@ func MergePeaks(parts []usage.Peaks, clusterWide bool) usage.Peaks {
 		ClientIDs:    merge(func(p usage.Peaks) []usage.Peak { return p.ClientIDs }),
 		Applications: merge(func(p usage.Peaks) []usage.Peak { return p.Applications }),
 	}
+}
+
+// SumPeaks returns the most that the owners of the peaks can have reached together.
+func SumPeaks(peaks []usage.Peak) usage.Peak { return foldPeaks(peaks, false) }
+
+func foldPeaks(peaks []usage.Peak, separate bool) (result usage.Peak) {
+	for _, p := range peaks {
+		result = combinePeaks(p, result, separate)
+	}
+	return result
 }
 
 // combinePeaks adds the rates of o to p or, with separate limits, takes the higher ones.

@@ -64,6 +64,23 @@ func NameOf(e kafka.Entity) EntityName {
 	return out
 }
 
+// Entity is the inverse of NameOf.
+func (n EntityName) Entity() kafka.Entity {
+	component := func(name *string, isDefault bool) kafka.EntityName {
+		if name != nil {
+			return kafka.Named(*name)
+		}
+		return kafka.EntityName{Present: isDefault, Default: isDefault}
+	}
+	e := kafka.Entity{
+		User: component(n.User, n.UserDefault), ClientID: component(n.ClientID, n.ClientDefault), IP: component(n.IP, n.IPDefault),
+	}
+	if n.ClientIDPrefix != nil {
+		e.ClientID = kafka.Prefixed(*n.ClientIDPrefix)
+	}
+	return e
+}
+
 // QuotaStatus is the usage of one quota. The counters are zero if there is no bucket.
 type QuotaStatus struct {
 	Limit             *float64   `json:"limit"`           // nil: none

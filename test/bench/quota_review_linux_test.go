@@ -1,0 +1,109 @@
+//go:build e2e
+
+package bench
+
+import (
+	"bufio"
+	"encoding/base64"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/internal/codec/record"
+	"kaasd/test/harness"
+)
+
+const reviewedUsers = 50_000
+
+// BenchmarkQuotaReview reports the elapsed time and the peak resident memory of quota suggest and of
+// quota describe --usage, for 50,000 users that have all produced and fetched. measured-users is how many of their
+// peaks fit into the broker's memory.
+func BenchmarkQuotaReview(b *testing.B) {
+	for _, memoryLimit := range []string{"256MiB", "2GiB"} {
+		b.Run(memoryLimit, func(b *testing.B) {
+			for b.Loop() {
+				reviewQuotas(b, memoryLimit)
+			}
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+func reviewQuotas(b *testing.B, memoryLimit string) {
+	file := filepath.Join(b.TempDir(), "credentials.json")
+	writeReviewedUsers(b, file, "")
+	broker := harness.RunWithUsers(b, 0, []string{harness.Operator}, "--credentials-file", file, "--memory-limit", memoryLimit,
+		"--allow-everyone-if-no-acl-found=true", "--log-flush", "os")
+	defer broker.Kill()
+	harness.CreateTopic(b, []string{broker.Address}, "t", 1, nil)
+	for i := range reviewedUsers {
+		produceAndFetchAs(b, broker.LoginAddress, i)
+	}
+
+	measure := func(name string, args ...string) (stdout string) {
+		var out strings.Builder
+		cmd := harness.Command(broker.Binary, append(args, "--http", "http://"+broker.HTTP)...)
+		cmd.Stdout = &out
+		start := time.Now()
+		check(b, cmd.Run())
+		b.ReportMetric(time.Since(start).Seconds(), name+"-s")
+		b.ReportMetric(float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss>>10), name+"-MiB")
+		return out.String()
+	}
+	b.ReportMetric(float64(strings.Count(measure("suggest", "quota", "suggest"), "- user:")), "measured-users")
+	unwatched := filepath.Join(b.TempDir(), "credentials.json")
+	writeReviewedUsers(b, unwatched, "")
+	measure("suggest-file", "quota", "suggest", "--file", unwatched)
+
+	writeReviewedUsers(b, file, `,"quotas":{"producerByteRate":1048576,"consumerByteRate":1048576,"mode":"observe"}`)
+	check(b, broker.WaitUntil(func() bool { return strings.Contains(broker.Output(), "credentials reloaded") }))
+	if rows := strings.Count(measure("usage", "quota", "describe", "--usage"), "observe"); rows != 2*reviewedUsers {
+		b.Errorf("got %d rows, want two for each user", rows)
+	}
+	u, err := broker.Usage()
+	check(b, err)
+	b.ReportMetric(float64(u.PeakResident>>20), "broker-MiB")
+}
+
+// writeReviewedUsers gives each entry a SCRAM credential for its size, and a password for a cheap login.
+func writeReviewedUsers(b *testing.B, path, quotas string) {
+	f, err := os.Create(path + ".next")
+	check(b, err)
+	w := bufio.NewWriter(f)
+	fmt.Fprint(w, `{"version":1,"users":[`)
+	for i := range reviewedUsers {
+		if i > 0 {
+			fmt.Fprintln(w, ",")
+		}
+		key := base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%064d", i))
+		fmt.Fprintf(w, `{"username":"user-%d","authType":"scram-sha-512","plainPassword":"secret",`+
+			`"scram":{"salt":"%.24s","storedKey":"%[2]s","serverKey":"%[2]s","iterations":4096}%s}`, i, key, quotas)
+	}
+	fmt.Fprint(w, "]}")
+	check(b, w.Flush())
+	check(b, f.Close())
+	check(b, os.Rename(f.Name(), path))
+}
+
+func produceAndFetchAs(b *testing.B, address string, i int) {
+	c, err := harness.Dial(address, harness.Timeout)
+	check(b, err)
+	defer c.Close()
+	check(b, c.Conn.(*net.TCPConn).SetLinger(0)) // leaves no port in TIME_WAIT
+	var login kmsg.SASLAuthenticateResponse
+	check(b, c.RoundTrip(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}, new(kmsg.SASLHandshakeResponse)))
+	check(b, c.RoundTrip(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: fmt.Appendf(nil, "\x00user-%d\x00secret", i)}, &login))
+	check(b, kerr.ErrorForCode(login.ErrorCode))
+	batch := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, 1+i%1000)).Batch()
+	check(b, c.Produce(harness.ProduceFrame(harness.Timeout, batch, "t", 0)))
+	_, err = c.Fetch("t", 0, int64(i))
+	check(b, err)
+}
