@@ -22,9 +22,9 @@ import (
 // order and number notation.
 type Document struct {
 	top   object
-	users []object
+	users []json.RawMessage // parsed one at a time, because there may be 100,000
 
-	original  []byte          // compact, before the change
+	changed   bool
 	hasQuotas map[string]bool // by user, before the change
 	index     map[string]int  // see find; nil until that needs it
 }
@@ -62,62 +62,75 @@ func parseDocument(data []byte) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	var entries []json.RawMessage
-	if err := json.Unmarshal(top.get("users"), &entries); err != nil {
-		return nil, err
-	}
 	d := &Document{top: top, hasQuotas: hasQuotas}
-	for _, entry := range entries {
-		user, err := parseObject(entry)
-		if err != nil {
-			return nil, err
-		}
-		d.users = append(d.users, user)
-	}
-	return d, nil
+	return d, eachValue(top.get("users"), func(entry json.RawMessage) { d.users = append(d.users, entry) })
 }
 
-// Changed reports whether the document differs from the file that Edit has read.
-func (d *Document) Changed() bool { return !bytes.Equal(d.compact(), d.original) }
+// entry parses an element of users, which is a valid object.
+func (d *Document) entry(i int) object {
+	user, _ := parseObject(d.users[i])
+	return user
+}
+
+// Changed reports whether an edit has made the document differ from the file that Edit has read.
+func (d *Document) Changed() bool { return d.changed }
 
 // UsersWithQuotas returns the users of the file that Edit has read, and for each whether it has a quota of any kind.
 func (d *Document) UsersWithQuotas() map[string]bool { return maps.Clone(d.hasQuotas) }
 
-// compact returns the file without white space.
-func (d *Document) compact() []byte {
-	users := []byte{'['}
-	for i, u := range d.users {
-		if i > 0 {
-			users = append(users, ',')
-		}
-		users = append(users, u.text()...)
-	}
-	d.top.set("users", append(users, ']'))
-	var b bytes.Buffer
-	json.Compact(&b, d.top.text()) // every value is valid JSON
-	return b.Bytes()
-}
-
-// text returns the file as UTF-8, indented by two spaces.
+// text returns the file as UTF-8, indented by two spaces. It indents each entry into place, so that it needs no
+// further copy of a large file.
 func (d *Document) text() ([]byte, error) {
-	var b bytes.Buffer
-	if err := json.Indent(&b, d.compact(), "", "  "); err != nil {
-		return nil, err
+	var b, entry bytes.Buffer
+	size := 0
+	for _, user := range d.users {
+		entry.Reset()
+		_ = json.Indent(&entry, user, "    ", "  ") // every value is valid JSON
+		size += len(",\n    ") + entry.Len()
 	}
-	b.WriteByte('\n')
+	b.Grow(size + 1<<10)
+
+	if !d.top.has("users") {
+		d.top.set("users", json.RawMessage("[]"))
+	}
+	separator := "{"
+	for _, m := range d.top {
+		fmt.Fprintf(&b, "%s\n  %s: ", separator, quoted(m.key))
+		separator = ","
+		if m.key == "users" {
+			d.writeUsers(&b)
+		} else {
+			_ = json.Indent(&b, m.value, "  ", "  ")
+		}
+	}
+	b.WriteString("\n}\n")
 	if _, _, err := Parse(b.Bytes()); err != nil {
 		return nil, fmt.Errorf("the edit would make the file invalid: %w", err)
 	}
 	return b.Bytes(), nil
 }
 
+func (d *Document) writeUsers(b *bytes.Buffer) {
+	if len(d.users) == 0 {
+		b.WriteString("[]")
+		return
+	}
+	separator := "[\n    "
+	for _, user := range d.users {
+		b.WriteString(separator)
+		separator = ",\n    "
+		_ = json.Indent(b, user, "    ", "  ")
+	}
+	b.WriteString("\n  ]")
+}
+
 // find returns the index of the last entry for name, which is the effective one, or -1.
 func (d *Document) find(name string) int {
 	if d.index == nil {
 		d.index = make(map[string]int, len(d.users))
-		for i, u := range d.users {
+		for i := range d.users {
 			var username string
-			if json.Unmarshal(u.get("username"), &username) == nil {
+			if json.Unmarshal(d.entry(i).get("username"), &username) == nil {
 				d.index[username] = i
 			}
 		}
@@ -145,7 +158,7 @@ func (d *Document) Add(name string, c Change) error {
 		return fmt.Errorf("user %s needs a password, a TLS name or a service account", strconv.Quote(name))
 	}
 	d.index[name] = len(d.users)
-	d.users = append(d.users, object{{"username", quoted(name)}})
+	d.users = append(d.users, object{{"username", quoted(name)}}.text())
 	return d.Set(name, c)
 }
 
@@ -165,8 +178,15 @@ func (d *Document) Set(name string, c Change) error {
 	if owner, taken := d.owner(c.TLSCN); taken && owner != name {
 		return fmt.Errorf("the TLS name %s belongs to user %s (remove it there first)", strconv.Quote(c.TLSCN), strconv.Quote(owner))
 	}
-	c.applyCredential(&d.users[i])
-	return c.applyQuotas(&d.users[i])
+	user := d.entry(i)
+	before := user.text()
+	c.applyCredential(&user)
+	if err := c.applyQuotas(&user); err != nil {
+		return err
+	}
+	d.users[i] = user.text()
+	d.changed = d.changed || !sameJSON(before, d.users[i])
+	return nil
 }
 
 // owner returns the user that has tlsCN.
@@ -174,7 +194,8 @@ func (d *Document) owner(tlsCN string) (name string, ok bool) {
 	if tlsCN == "" {
 		return "", false
 	}
-	for _, u := range slices.Backward(d.users) {
+	for i := range slices.Backward(d.users) {
+		u := d.entry(i)
 		var cn string
 		if json.Unmarshal(u.get("tlsCN"), &cn) != nil || cn != tlsCN {
 			continue
@@ -193,6 +214,7 @@ func (d *Document) Remove(name string) error {
 	for i := d.find(name); i >= 0; i = d.find(name) {
 		d.users = slices.Delete(d.users, i, i+1)
 		d.index = nil
+		d.changed = true
 	}
 	return nil
 }

@@ -79,7 +79,6 @@ func edited(path string, before []byte, change func(*Document) error) ([]byte, e
 	if err != nil {
 		return nil, inFile(path, err)
 	}
-	d.original = d.compact()
 	if err := change(d); err != nil {
 		return nil, err
 	}

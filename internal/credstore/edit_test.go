@@ -1,6 +1,8 @@
 package credstore
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -129,7 +131,7 @@ func TestEditChangesAuthType(t *testing.T) {
 			if err := d.Set("u", c.change); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(`{"username":"u",`+c.want+`}`, string(d.users[0].text())); diff != "" {
+			if diff := cmp.Diff(`{"username":"u",`+c.want+`}`, string(d.entry(0).text())); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -197,8 +199,8 @@ func TestEditOfDuplicateEntries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Set("a", Change{TLSCN: "x"}); err != nil || d.users[0].get("tlsCN") != nil || d.users[2].get("tlsCN") == nil {
-		t.Errorf("set %v: got the tlsCN %s in the first entry, want it only in the last", err, d.users[0].get("tlsCN"))
+	if err := d.Set("a", Change{TLSCN: "x"}); err != nil || d.entry(0).get("tlsCN") != nil || d.entry(2).get("tlsCN") == nil {
+		t.Errorf("set %v: got the tlsCN %s in the first entry, want it only in the last", err, d.entry(0).get("tlsCN"))
 	}
 	if err := d.Remove("a"); err != nil || len(d.users) != 1 {
 		t.Errorf("remove %v: got %d users, want 1", err, len(d.users))
@@ -381,6 +383,27 @@ func TestStoresPasswordOnlyInTheCurrentForm(t *testing.T) {
 		u := &User{Scram: &keys}
 		if got := u.StoresPassword(kafka.ScramSHA512, "pw"); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestEditIndentsAsJSONDoes(t *testing.T) {
+	const user = `{"username":"a","authType":"tls","tlsCN":"a","x":[[],{ },[1, 2]]}`
+	for _, before := range []string{`{"z":{"y":[1]},"users":[ ` + user + ` ],"version":1}`, `{"users":[` + user + `]}`} {
+		d, err := parseDocument([]byte(before))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, edit := range []func() error{
+			func() error { return d.Add("b", Change{TLSCN: "b"}) },
+			func() error { return errors.Join(d.Remove("a"), d.Remove("b")) },
+		} {
+			editErr := edit()
+			got, err := d.text()
+			var want bytes.Buffer
+			if err := errors.Join(editErr, err, json.Indent(&want, got, "", "  ")); err != nil || string(got) != want.String() {
+				t.Errorf("got %v and\n%s\nwant\n%s", err, got, &want)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package credstore
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"slices"
 )
 
@@ -14,25 +15,37 @@ type member struct {
 	value json.RawMessage
 }
 
-// parseObject parses an object from a validated document.
-func parseObject(text []byte) (object, error) {
-	dec := json.NewDecoder(bytes.NewReader(text))
-	if _, err := dec.Token(); err != nil {
-		return nil, err
+// parseObject parses an object from a validated document. Its values refer to text.
+func parseObject(text []byte) (o object, err error) {
+	var key string
+	isKey := true
+	err = eachValue(text, func(value json.RawMessage) {
+		if isKey {
+			unquoted, _ := jsontext.AppendUnquote(nil, value) // replaces what is not UTF-8
+			key = string(unquoted)
+		} else {
+			o = append(o, member{key, value})
+		}
+		isKey = !isKey
+	})
+	return o, err
+}
+
+// eachValue visits the elements of an array, or the keys and values of an object, as parts of text.
+func eachValue(text []byte, visit func(json.RawMessage)) error {
+	dec := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if _, err := dec.ReadToken(); err != nil {
+		return err
 	}
-	var o object
-	for dec.More() {
-		key, err := dec.Token()
+	for kind := dec.PeekKind(); kind != ']' && kind != '}'; kind = dec.PeekKind() {
+		value, err := dec.ReadValue()
 		if err != nil {
-			return nil, err
+			return err
 		}
-		var value json.RawMessage
-		if err := dec.Decode(&value); err != nil {
-			return nil, err
-		}
-		o = append(o, member{key.(string), value})
+		end := int(dec.InputOffset())
+		visit(text[end-len(value) : end : end])
 	}
-	return o, nil
+	return nil
 }
 
 // get returns a member's value, or nil if it is null or absent.
@@ -79,9 +92,12 @@ func (o object) text() json.RawMessage {
 
 // quoted encodes a JSON string without HTML escaping.
 func quoted(s string) json.RawMessage {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	e.Encode(s) // cannot fail
-	return bytes.TrimSuffix(b.Bytes(), []byte{'\n'})
+	text, _ := jsontext.AppendQuote(nil, s) // replaces what is not UTF-8
+	return text
+}
+
+// sameJSON reports whether two valid values differ at most in white space.
+func sameJSON(a, b json.RawMessage) bool {
+	var x, y bytes.Buffer
+	return json.Compact(&x, a) == nil && json.Compact(&y, b) == nil && bytes.Equal(x.Bytes(), y.Bytes())
 }

@@ -26,6 +26,15 @@ const reviewedUsers = 50_000
 // BenchmarkQuotaReview reports the elapsed time and the peak resident memory of quota suggest and of
 // quota describe --usage, for 50,000 users that have all produced and fetched. measured-users is how many of their
 // peaks fit into the broker's memory.
+//
+// Measured with a memory limit of 256 MiB, on 2 cores of an AMD EPYC that also ran other tests:
+//
+//	command           time   memory
+//	suggest           0.1 s  58 MiB
+//	suggest --file    1.3 s  193 MiB
+//	describe --usage  0.8 s  111 MiB
+//
+// The broker took up to 169 MiB, and kept the peaks of 8,832 users. Each figure includes up to 36 MiB of the binary.
 func BenchmarkQuotaReview(b *testing.B) {
 	for _, memoryLimit := range []string{"256MiB", "2GiB"} {
 		b.Run(memoryLimit, func(b *testing.B) {
@@ -55,6 +64,7 @@ func reviewQuotas(b *testing.B, memoryLimit string) {
 		start := time.Now()
 		check(b, cmd.Run())
 		b.ReportMetric(time.Since(start).Seconds(), name+"-s")
+		b.ReportMetric((cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), name+"-cpu-s")
 		b.ReportMetric(float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss>>10), name+"-MiB")
 		return out.String()
 	}
@@ -71,6 +81,7 @@ func reviewQuotas(b *testing.B, memoryLimit string) {
 	u, err := broker.Usage()
 	check(b, err)
 	b.ReportMetric(float64(u.PeakResident>>20), "broker-MiB")
+	b.ReportMetric(float64(u.Resident-u.Anonymous)/(1<<20), "binary-MiB") // which the commands share with the broker
 }
 
 // writeReviewedUsers gives each entry a SCRAM credential for its size, and a password for a cheap login.
