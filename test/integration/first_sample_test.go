@@ -29,7 +29,8 @@ func TestNewSeriesBeginsAtZeroForPrometheus(t *testing.T) {
 	t.Parallel()
 	b, replace := startWithPolicy(t, "")
 	scrapeAsPrometheus(t, b)
-	replace("pools: [{name: etl, client_ids: [pooled]}]")
+	replace("pools: [{name: etl, client_ids: [pooled]}]\n" +
+		"quotas: [{user: ANONYMOUS, produce: 1KiB, mode: observe}]")
 	_, err := b.ReloadFiles(watch.TriggerSignal)
 	noErrors(t, err)
 	produceN(t, namedClient(t, b, "pooled"), "t", 10, 100_000)
@@ -39,6 +40,7 @@ func TestNewSeriesBeginsAtZeroForPrometheus(t *testing.T) {
 	other, first, second := scrape(t, b), scrapeAsPrometheus(t, b), scrapeAsPrometheus(t, b)
 	for _, series := range [][]string{
 		{"kaasd_client_bytes_total", "client_id", "alone"},
+		{"kaasd_quota_observed_excess_bytes_total", "scope", "quota"},
 		{"kaasd_tenant_bytes_total", "pool", "etl"},
 		{"kaasd_tenant_bytes_total", "user", "ANONYMOUS"},
 	} {

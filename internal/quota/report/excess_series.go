@@ -16,11 +16,13 @@ type Excess struct {
 	Kind    model.Kind
 	Bytes   int64
 	History *ExcessHistory
+	Since   time.Time // in the result of Scrape: when the series began
 }
 
 // ExcessHistory is what earlier scrapes saw of an Excess.
 type ExcessHistory struct {
 	counter   series.Counter[count]
+	since     time.Time // when it first had a series
 	grewAt    time.Time
 	hasSeries bool
 }
@@ -45,6 +47,7 @@ func (s *ExcessSeries) Scrape(n int, now time.Time, all iter.Seq[Excess]) (value
 		return cmp.Or(cmp.Compare(rank(b), rank(a)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 	}
 	byLabels := map[Excess]int64{} // long names can share a label
+	since := map[Excess]time.Time{}
 	for _, x := range series.Assign(n*model.Directions, all, byRank, s.Drop) {
 		h := x.History
 		if count(x.Bytes) > h.counter.Reported {
@@ -52,7 +55,14 @@ func (s *ExcessSeries) Scrape(n int, now time.Time, all iter.Seq[Excess]) (value
 		}
 		h.hasSeries = true
 		h.counter.Update(count(x.Bytes), true, nil)
-		byLabels[Excess{Name: kafka.Label(x.Name), Kind: x.Kind}] += int64(h.counter.Own)
+		if h.since.IsZero() {
+			h.since = now
+		}
+		labels := Excess{Name: kafka.Label(x.Name), Kind: x.Kind}
+		byLabels[labels] += int64(h.counter.Own)
+		if first, found := since[labels]; !found || h.since.Before(first) {
+			since[labels] = h.since
+		}
 	}
 	for k, bytes := range s.other {
 		if bytes > 0 {
@@ -60,6 +70,7 @@ func (s *ExcessSeries) Scrape(n int, now time.Time, all iter.Seq[Excess]) (value
 		}
 	}
 	for x, bytes := range byLabels {
+		x.Since = since[x]
 		x.Bytes = bytes
 		values = append(values, x)
 	}

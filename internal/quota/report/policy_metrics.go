@@ -73,7 +73,7 @@ func (PolicyCollector) Descs() []*metric.Desc {
 func (c PolicyCollector) Gather(out *metric.Table) {
 	now := time.Now()
 	for _, x := range c.excess(now) {
-		out.Counter(excessDesc, float64(x.Bytes), ScopeQuota, x.Name, x.Kind.String())
+		out.CounterSince(x.Since, excessDesc, float64(x.Bytes), ScopeQuota, x.Name, x.Kind.String())
 	}
 	s := c.status(now)
 	if s.Broker != nil {
