@@ -22,7 +22,8 @@ from all partitions. A partition stays on its broker until brokers join or
 leave. A move that has not begun is canceled.
 
 A placed partition is pinned to the first replica of its list. Another broker
-leads it while that one is down. A new reassignment moves the pin.`,
+leads it while that one is down. A new reassignment moves the pin.
+kafka-reassign-partitions.sh --cancel unpins a partition only while it moves.`,
 		Example: "  kaasd cluster unpin orders 0 3",
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {

@@ -19,7 +19,20 @@ formats into a new file, which is named after the user. It needs no broker. FILE
 can be - for stdin.
 
 The command names the properties that it does not copy. It rejects PLAIN, OAuth,
-delegation tokens and client certificates.`,
+delegation tokens and client certificates.
+
+A client file has mode 0600, and replaces no other file. The formats keep the
+CAs in these places:
+
+  java        ssl.truststore.certificates
+  librdkafka  NAME-ca.pem beside the file; on stdout, ssl.ca.pem, which kcat
+              cannot read until you convert it to a file
+  env         KAFKA_SSL_CA_BASE64, as PEM in base64
+
+librdkafka's format cannot hold backslashes, or spaces at the ends of a value.
+The format env quotes special characters for a shell, and docker run --env-file
+would keep those quotes. A generated password needs none. Docker reads lines of
+at most 64 KiB, so give --client-ca only the brokers' CA.`,
 		Example: `  kaasd profile convert shop.properties --client-format librdkafka
   kaasd profile convert shop.properties --client-format env --client-properties -`,
 		Args: app.OneArg("FILE"),

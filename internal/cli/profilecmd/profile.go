@@ -39,7 +39,18 @@ func New(a *app.App) *cobra.Command {
 		})
 	c.Long = `A profile holds a broker's address and login. It applies once it is selected: with
 --profile, with $KAASD_PROFILE, or with kaasd profile use. Flags and variables win
-over it. If they name another broker, none of its credentials are used.`
+over it. If they name another broker, none of its credentials are used.
+
+--profile wins over $KAASD_PROFILE, and that over the selection. The profile does
+not apply with --command-config, or to commands on local files, such as start and
+storage. health, reload and user take it only from --profile, or if a flag names
+its broker. Commands that use only HTTP need a profile with an HTTP endpoint.
+
+A profile is the file NAME.properties in $XDG_CONFIG_HOME/kaasd/profiles, which
+Kafka's tools also take as --command-config. Its HTTP endpoint is in
+kaasd.http.url, kaasd.http.ca.location, kaasd.http.username and
+kaasd.http.password. A relative path in it starts at its directory. Commands exit
+with 3 if another user can read or change the profile or its private key.`
 	c.Example = `  kaasd profile save prod --bootstrap-server kafka.example.com:9092 --sasl-user alice
   kaasd profile use prod
   kaasd topic list`

@@ -34,7 +34,31 @@ keys stay in their files. Without a password flag, --sasl-user asks for the
 password.
 
 Saving selects nothing, unless you pass --use. The profile gets the HTTP
-endpoint that kaasd reports if that needs no login; otherwise pass --http.`,
+endpoint that kaasd reports if that needs no login; otherwise pass --http.
+
+In every command, --command-config reads these properties, in Java's syntax. The
+second column has librdkafka's names:
+
+  bootstrap.servers                 metadata.broker.list
+  client.id, security.protocol
+  sasl.mechanism                    sasl.mechanisms
+  sasl.jaas.config                  sasl.username, sasl.password
+  ssl.truststore.location           ssl.ca.location
+  ssl.truststore.certificates       ssl.ca.pem
+  ssl.keystore.location             ssl.certificate.location, ssl.key.location
+  ssl.keystore.certificate.chain    ssl.certificate.pem
+  ssl.keystore.key                  ssl.key.pem
+  ssl.truststore.password, ssl.keystore.password, ssl.key.password
+  ssl.enabled.protocols, ssl.endpoint.identification.algorithm
+  sasl.oauthbearer.token.endpoint.url, sasl.oauthbearer.scope
+  sasl.oauthbearer.client.credentials.client.id and .secret
+                                    sasl.oauthbearer.client.id and .secret
+
+Stores can be PEM, PKCS12 or JKS. A host name must be in the certificate's
+subjectAltName. In sasl.jaas.config, tokenauth="true" marks a delegation token.
+OAuth uses a client ID and secret, also from that option or from Strimzi's oauth.
+options. A file that asks for its token in another way is rejected. Other
+properties are ignored, with a warning if they would change the login or TLS.`,
 		Example: `  kaasd profile save prod --bootstrap-server kafka.example.com:9092 --sasl-user alice --use
   kaasd profile save shop --command-config shop.properties`,
 		Args: app.OneArg("NAME"),

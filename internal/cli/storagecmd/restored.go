@@ -26,7 +26,12 @@ The broker then aborts open transactions, lowers offsets that lie beyond the end
 partition, and lets idempotent producers continue. The command changes no record.
 
 If the directory has logs, but its meta.properties is missing or empty, the command writes a
-new one. The cluster ID then changes, unless the broker's cluster.id is set to the old one.`,
+new one. The cluster ID then changes, unless the broker's cluster.id is set to the old one.
+
+Without the mark, a producer can get OUT_OF_ORDER_SEQUENCE_NUMBER. Java recovers
+from that, but librdkafka, aiokafka and KafkaJS need a restart. With it, most
+running consumers go back to the end of the restored log. aiokafka can keep its
+position and skip new records, so restart consumers after any restore.`,
 		Args: app.OneArg("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir := args[0]

@@ -40,7 +40,19 @@ func newTenantDelete(a *app.App) *cobra.Command {
 		Use:   "delete NAME",
 		Short: "delete a tenant with its credentials, quotas and ACLs",
 		Long: `Delete a tenant with its credentials, quotas and ACLs. The command lists what
-belongs to the tenant and the effects of the change, and asks for confirmation.`,
+belongs to the tenant and the effects of the change, and asks for confirmation.
+
+It deletes the members' passwords, delegation tokens, quotas and ALLOW rules, and
+the ALLOW rules and group configs inside the prefix. Topics, groups and
+transactional IDs stay, and so do the DENY rules that protect them, unless you
+pass --delete-data. DENY rules outside the prefix always stay.
+
+Members in the credentials file, the policy file or the settings stay too. The
+command names them, and exits with 1. Certificates and OAuth tokens stay valid,
+but lose the tenant's rights.
+
+The command removes nothing if a broker would refuse a part. After an
+interruption, run it again.`,
 		Example: `  kaasd tenant delete shop --dry-run
   kaasd tenant delete shop --delete-data`,
 		Args: app.OneArg("NAME"),

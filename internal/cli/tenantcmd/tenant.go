@@ -34,7 +34,33 @@ AlterConfigs, Describe and DescribeConfigs on the cluster. To delete a tenant,
 the operator must also be allowed to delete what belongs to it. A member can run
 list, describe, export and metrics, and sees only its own tenant.
 
-list, set and describe say where a tenant differs from the broker's tenant file.`
+list, set and describe say where a tenant differs from the broker's tenant file.
+
+create, set, apply and delete first print the effects of their change. Three
+effects stop them with exit code 1, also with --dry-run:
+
+  redirect   a user's writes would go to another topic; needs --redirect
+  takeover   the tenant gains existing users, rules or data; needs --adopt
+  retention  a total could erase the tenant's topics; needs --delete-data
+
+Only apply also checks users who are not connected. After the other commands,
+such a user later writes to the other topic. Restart the clients after --redirect.
+
+A program can ask DescribeConfigs for these read-only configs by name. Those of
+a broker, as JSON:
+
+  kaasd.tenant.NAME.status          the tenant's use of that broker
+  kaasd.tenant.NAME.declared_users  its members in files and settings
+  kaasd.tenant.NAME.file            the keys that differ from the tenant file
+  kaasd.tenant.NAME.file_kept       the keys that stay although it omits them
+  kaasd.tenants.file                the state of the tenant file
+  kaasd.super.users                 the super users
+  kaasd.plan                        the effects of a change; also ask for
+                                    kaasd.tenant.NAME.KEY=VALUE for each key, or
+                                    kaasd.plan.cleanup=access or =data to delete
+
+Those of a topic are kaasd.owner, kaasd.importers, kaasd.protected and
+kaasd.total.retention.`
 	return c
 }
 
