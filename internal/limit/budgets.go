@@ -28,7 +28,7 @@ const (
 
 // Budgets holds the maximum size in bytes of each kind of state that clients
 // can grow, apart from its Overdraft. The budgets add up to no more than
-// memory.limit. docs/reference/limits.md lists the memory that they do not cover.
+// memory.limit. The package comment lists the memory that they do not cover.
 //
 // A budget restricts growth only. Stored state that exceeds its budget must
 // still load, and can be replaced or deleted.

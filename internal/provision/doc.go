@@ -34,4 +34,16 @@
 //
 // A run deletes nothing and ignores what unfinished runs wrote, so each reaches the same
 // decisions. A later recovery ignores the WAL batches from before this one.
+//
+// # Metadata in the bucket
+//
+// Topics, configs, ACLs, credentials and quotas are in etcd, and also in the bucket for a recovery. Brokers
+// write new changes under journal/. The controller replaces the journal with a copy under image/ every minute,
+// or every cluster.checkpoint.interval if that is set.
+//
+//   - A broker acknowledges a record only when all changes that it knows are in the bucket. A change thus
+//     costs each active broker one PUT, in parallel with a WAL upload.
+//   - An admin request waits up to 3 s for the bucket. It then succeeds anyway, so that topics can be deleted
+//     from a full bucket, and the broker keeps trying.
+//   - A quota change does not wait, and is written within a second.
 package provision

@@ -7,4 +7,7 @@
 //
 // Failed logins are rate-limited like SASL logins. Errors and logs contain no
 // password, hash or key.
+//
+// Unlike in exporter-toolkit, verifying client certificates requires client_ca_file, and the highest bcrypt
+// cost is 14. An empty basic_auth_users, a client_allowed_sans without a value, and rate_limit are errors.
 package webconfig

@@ -128,4 +128,26 @@
 //	Log.publishing     held during a write of the root
 //	Log.mu
 //	session.mu, writer.mu, scheduler.mu
+//
+// # When a log is checkpointed
+//
+// A partition is checkpointed when its new records reach 64 MiB or the interval, at a handover, and before
+// DeleteRecords. segment.bytes and retention.bytes lower the size, down to 1 MiB, and a storage limit or total
+// retention down to 32 KiB. segment.ms, retention.ms, max.compaction.lag.ms and a full storage limit lower the
+// age, down to 1 s. spread.go keeps the checkpoints of partitions apart.
+//
+// A checkpoint takes two PUTs however small it is. Unless the interval is set, less than 4 MiB of records
+// therefore wait on purpose after their first minute. The wait ends after ten minutes, or once the broker has
+// written 2,400 later WAL objects, which bounds what a successor must replay. Records that were taken over
+// from a failed broker, or whose checkpoint has failed, do not wait.
+//
+// The write-ahead log gets a quarter of memory.limit, up to 512 MiB. Its recent batches also take up to half
+// of cluster.cache.bytes on disk. Checkpoints start early once the batches without one take a third of that
+// space, or of their index in memory. Produce requests wait if the buffers for uploads are full, or if
+// checkpoints fall further behind.
+//
+// The numbers of concurrent checkpoints, handovers and merges are sized for 10,000 constantly written
+// partitions per broker on a store that takes 150 ms per call. Retention does not wait for merges. Each merge
+// holds up to 512 KiB, or one larger batch, outside the memory budgets. With SOAK=1, the tests named
+// OnSlowStore check that load in virtual time, with small records and unlimited bandwidth.
 package remote

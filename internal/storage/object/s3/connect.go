@@ -4,6 +4,12 @@
 // minio-go for signatures and role credentials. A call makes one attempt. Payloads are not
 // hashed for the signature. Instead, every PUT has a signed CRC-32C, or a Content-MD5 if
 // the store does not verify that.
+//
+// To find out which checksum the store verifies, a broker starts with an upload to probe/checksum that must
+// fail. MinIO verifies CRC-32C. SeaweedFS 4.18 verifies only Content-MD5, which costs more CPU.
+//
+// With cluster.s3.auth=role, credentials come from a web identity token, from the ECS or EKS agent, or else
+// from the EC2 metadata service. The broker contacts these services in no other case.
 package s3
 
 import (

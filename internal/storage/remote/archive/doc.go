@@ -35,6 +35,36 @@
 // (load_queue.go). A call's context says whose turns it takes (reader.go). Manifests, and
 // the small segments that a merge reads into memory, take no turns.
 //
+// # Cache
+//
+// The cache is in data.dir and is emptied at startup. The broker then lowers cluster.cache.bytes to three
+// quarters of the free space if necessary, and logs that. It needs 32 MiB to start, and evicts cached data if
+// other files leave less than 8 MiB; log.disk.reserve does not apply. With data.dir=:memory: it takes up to 64
+// MiB on top of the memory budgets.
+//
+// The leader downloads segments in blocks of up to 4 MiB, verifies them, and keeps the most recently used in
+// half of cluster.cache.bytes. The other half holds recent records. Consumers share downloads: a block that
+// two tenants want starts at the earlier of their turns. The leader reads ahead in the reader's turns. Blocks
+// that are being downloaded or sent are not evicted, so the cache can briefly exceed its size.
+//
+// The cache's indexes count against the index cache budget. Two things are outside the memory budgets:
+// manifests, at about 100 bytes per segment plus a copy of the producer state, and the names of objects that
+// await deletion, at most about 20 MiB.
+//
+// # Merging, retention and compaction
+//
+// The leader merges 16 adjacent segments below 64 MiB into one, then 16 such results, and so on. It takes
+// fewer if the result would span more than segment.ms, or exceed segment.bytes, 128 MiB or 1/16 of
+// cluster.cache.bytes.
+//
+// So that evenly written partitions do not merge together, each waits for up to 15 more segments. The number
+// follows from its topic ID and partition number. A partition thus has up to 31 segments for each round of
+// merging, or about 3 kB of its manifest, and keeps them if it falls idle.
+//
+// Retention and compaction follow the rules of a single node. Each checkpoint closes a segment, so both can
+// remove a record as soon as it is checkpointed. Set min.compaction.lag.ms if consumers must see every recent
+// version of a key. A compaction pass downloads and uploads the whole cleanable part of its partition.
+//
 // # Concurrency
 //
 // Readers load the current manifest and take no lock of the log. Log.updating orders

@@ -21,4 +21,18 @@
 //
 // The key last-scan holds the time of the last orphan scan in Unix ms, in the format of
 // wal.EncodeNumber.
+//
+// # Who deletes what
+//
+//   - Replaced or expired segments and manifests: the leader, after cluster.gc.delay (10 min); sooner if over
+//     65,536 objects wait.
+//   - WAL objects: their broker, cluster.gc.delay after all records up to them are checkpointed.
+//   - Objects and keys of a deleted topic: the controller, after cluster.gc.delay.
+//   - WAL of a stopped or failed broker: the controller, cluster.gc.delay after its partitions are
+//     checkpointed.
+//   - Orphans of crashes, and deletions pending at a restart: the controller, at the next listing of the
+//     bucket, every cluster.gc.scan.interval (24 h).
+//
+// A broker spreads the deletions of the first two kinds, which fall due in bursts. They run at twice their
+// average rate, and at least 50 a second, unless over 65,536 wait.
 package garbage
