@@ -45,7 +45,7 @@ stage_shared() {
   for shell in bash fish zsh; do "$stage/kaasd" completion $shell >"$stage/completions/kaasd.$shell"; done
   install -m 644 LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md "$stage"
   # The guides, and the files that they use without a clone.
-  tar -cf - docs deploy/{grafana,helm,policy,prometheus,tenants} | tar -xf - --no-same-owner -C "$stage"
+  tar -cf - docs deploy/{backup,grafana,haproxy,helm,mirrormaker,policy,prometheus,tenants,tls} | tar -xf - --no-same-owner -C "$stage"
   chmod -R u=rwX,go=rX "$stage/docs" "$stage/deploy"
   third_party_licenses >"$stage/THIRD-PARTY-LICENSES"
 }

@@ -53,7 +53,7 @@ go_tool() {
   CGO_ENABLED=0 go build -C "$1" -buildvcs=false -trimpath -ldflags '-s -w' -o . "$2"
 }
 
-# The tools of docs/team-tools.md.
+# The tools of test/e2e/teamtools/README.md.
 download opentofu conda_packages --file "$root/scripts/tools/opentofu.txt"
 download kaskade python_environment "$root/scripts/tools/kaskade.txt" "$(python3 --version)"
 download kafka-provider go_tool github.com/Mongey/terraform-provider-kafka v0.13.1

@@ -13,6 +13,9 @@
 # Docker Hub has no paths of three levels, so give the chart another namespace there, as in
 # CHART_REGISTRY=docker.io/acmecharts. Keep that the same in every run.
 #
+# The image of the chart's bundled etcd is not copied. If your nodes can pull only from your registry, copy
+# it there and set cluster.etcd.image.repository. If the registry needs a login, set imagePullSecrets.
+#
 #   REGISTRY=HOST/PATH   receives the images kaasd, kaasd-sync and kaasd-compat
 #   CHART_REGISTRY       receives the chart, which is named kaasd too; default: REGISTRY/charts
 #   VERSION=v1.2.3       default: internal/version/VERSION

@@ -2,6 +2,7 @@
 #   make image && docker compose -f deploy/compose/cluster-seaweedfs.yaml up
 # Clients connect to localhost:19092 from the host, and to kaasd-1:9092 from other services.
 # The web UI is at http://localhost:19404/ui/.
+# Docker from Ubuntu's snap rejects the line security_opt with "operation not permitted". Remove it there.
 name: kaasd-seaweedfs # its volumes are apart from those of cluster.yaml, because an etcd belongs to one bucket
 
 x-broker: &broker

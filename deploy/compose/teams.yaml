@@ -1,6 +1,8 @@
 # A shared broker with the tenants of teams/tenants.yaml, a Prometheus for the operator, and
 # one for the team shop. The first start generates all passwords. See docs/install.md.
 #   make image && docker compose -f deploy/compose/teams.yaml up
+# The broker is on localhost:9092, without TLS. The operator's Prometheus is on port 9090, and the shop's on 9091.
+# Docker from Ubuntu's snap rejects the line security_opt with "operation not permitted". Remove it there.
 name: kaasd-teams
 
 x-kaasd: &kaasd

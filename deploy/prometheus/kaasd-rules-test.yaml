@@ -450,7 +450,7 @@ tests:
               summary: a transaction on a has blocked read_committed consumers for 20 minutes
               description: >-
                 An open transaction has blocked `read_committed` consumers for 20 minutes. Fix any storage error in the log.
-                Otherwise abort the transaction, as in docs/applications.md#blocked-consumers.
+                Otherwise abort the transaction, as in docs/clients.md#blocked-consumers.
               runbook: docs/alerts.md#kaasdlaststableoffsetstalled
   - name: a failing, a stalled and a busy log cleaner
     interval: 1m

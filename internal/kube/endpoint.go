@@ -59,7 +59,7 @@ func warnOfClientFiles(outcomes []outcome, secrets map[string]*secret, brokers c
 		}
 		if len(differences) > 0 {
 			outcomes[i].warning = problemf(reasonClientFilesOutdated,
-				"Secret %q has %s (see docs/kubernetes.md#renew-client-files)", o.secret, strings.Join(differences, " and "))
+				"Secret %q has %s (run the chart's scripts/renew-client-files.sh; see docs/kubernetes.md#procedures)", o.secret, strings.Join(differences, " and "))
 		} else if warning := brokers.EnvWarning(); warning != "" {
 			outcomes[i].warning = problemf(reasonClientEnvTooLarge, "in client.env of Secret %q, %s", o.secret, warning)
 		}

@@ -1,4 +1,4 @@
-"""The client program of kcat: the common command line (docs/internals/testing.md) onto kcat's own.
+"""The client program of kcat: the common command line (scripts/clients/README.md) onto kcat's own.
 
 It takes kcat's own words apart: what it prints of each record, and what it says
 of its group on standard error.

@@ -7,7 +7,7 @@ The environment names the broker (PLAIN, SASL, HTTP: host:port; DATA: its folder
 KAASD: the command; STORED: what precedes a name in files and metrics), the folders (root, cache) and the password of all users.
 Users are the clients' names; NAME-256 are those that log in with SCRAM-SHA-256.
 
-Every program takes the same command line (docs/internals/testing.md). What it describes as
+Every program takes the same command line (scripts/clients/README.md). What it describes as
 missing in its library is not tried and is told as such.
 """
 import argparse

@@ -33,7 +33,7 @@ const distantTopics = 100
 //	topic create             2.7 s     12.7 s
 //	topic delete             2.0 s     3.8 s
 //
-// Kafka was newly started. docs/reference/benchmarks.md has the copy and the comparison.
+// Kafka was newly started.
 func TestCommandsAtADistance(t *testing.T) {
 	soak.Only(t)
 	if !sandbox.Enter(t) {

@@ -35,14 +35,14 @@ type pruneSite struct {
 	script, host, repository string
 }
 
-// forEachHourlyScript runs a test with the guide's script, and in the soak also with the CronJob's.
+// forEachHourlyScript runs a test with deploy/backup/restic.sh, and in the soak also with the CronJob's.
 func forEachHourlyScript(t *testing.T, test func(*pruneSite)) {
 	t.Parallel()
 	hostname, err := os.Hostname()
 	harness.Must(t, err)
 	job, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/helm/backup/backup.yaml"))
 	harness.Must(t, err)
-	scripts := map[string]string{hostname: harness.ShellBlock(t, "docs/backup.md", "restic backup")}
+	scripts := map[string]string{hostname: harness.RepositoryFile(t, "deploy/backup/restic.sh")}
 	if soak.On {
 		scripts["kaasd"] = "set -u\n" + string(regexp.MustCompile(`(?s)- \|\n(.*?\n) +env:`).FindSubmatch(job)[1])
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -68,6 +67,10 @@ func backupSiteOf(t *testing.T, b *harness.Broker) *backupSite {
 // block returns the first shell block of the guide that contains text.
 func (s *backupSite) block(text string) string {
 	return harness.ShellBlock(s.t, "docs/backup.md", text)
+}
+
+func (s *backupSite) hourlyScript() string {
+	return filepath.Join(harness.Root(), "deploy/backup/restic.sh")
 }
 
 func (s *backupSite) shell(script string) string {
@@ -246,11 +249,11 @@ func TestResticBackupOutlivesTheDisk(t *testing.T) {
 
 	const oldBytes, newBytes = 48 * mib, 8 * mib
 	s.writeBulk(oldBytes)
-	first := s.upload(s.block("restic backup"))
+	first := s.upload(s.hourlyScript())
 	s.writeBulk(newBytes)
 	awaitLoad()
 	began := float64(time.Now().Unix())
-	second := s.upload(s.block("restic backup"))
+	second := s.upload(s.hourlyScript())
 	t.Logf("restic uploaded %d bytes for %d of records, and then %d for %d new ones", first, oldBytes, second, newBytes)
 	if most := int64(newBytes + bulkSegmentSize + mib); first < oldBytes || second < newBytes || second > most {
 		t.Errorf("want at least the records each time, and at most %d bytes the second time", most)
@@ -265,7 +268,7 @@ func TestResticBackupOutlivesTheDisk(t *testing.T) {
 	s.awaitRecords(running, s.endLedger("lost")["events"])
 	s.Kill()
 	harness.Must(t, os.RemoveAll(s.DataDir))
-	s.shell(s.block("restic restore"))
+	s.shell(s.block(`--target "$KAASD_DATA_DIR"`))
 	running.Pause() // so that new records have taken lost offsets when the member sees the log again
 	harness.Must(t, s.Start())
 	if got := s.lastBackup("linked"); got < began {
@@ -321,20 +324,20 @@ func (s *backupSite) checkQuotas() {
 	})
 }
 
-// checkRclone follows the guide's variant for rclone. Each backup has one more topic.
+// checkRclone runs the script for rclone. Each backup has one more topic.
 func (s *backupSite) checkRclone() {
-	restic := regexp.MustCompile(`(?m)^.*restic backup.*\n`)
-	script := restic.ReplaceAllLiteralString(s.block("restic backup"), s.block("rclone sync"))
-	script = regexp.MustCompile(`(?m)^restic (.*\|\|\n)?.*\n`).ReplaceAllLiteralString(script, "")
-	s.shell("rclone mkdir backup:kaasd\n" + s.block("echo 0"))
+	script := func(action string) string {
+		return filepath.Join(harness.Root(), "deploy/backup/rclone.sh") + " " + action + " backup:kaasd"
+	}
+	s.shell("rclone mkdir backup:kaasd\n" + script("init"))
 	for _, topic := range []string{"fifth", "sixth"} {
 		harness.CreateTopic(s.t, []string{s.Address}, topic, 1, nil)
 		harness.Must(s.t, s.connect().ProduceSync(s.t.Context(), &kgo.Record{Topic: topic}).FirstErr())
-		s.shell(script)
+		s.shell(script("save"))
 	}
 	s.Kill()
 	harness.Must(s.t, os.RemoveAll(s.DataDir))
-	if out := s.shell(s.block("rclone copy")); !strings.Contains(out, "checked 6 topics") {
+	if out := s.shell(script("restore")); !strings.Contains(out, "checked 6 topics") {
 		s.t.Errorf("got %q, want the second backup, which has 6 topics", out)
 	}
 	if out := s.shell("rclone copy backup:kaasd/1 first; kaasd storage verify first"); !strings.Contains(out, "checked 5 topics") {

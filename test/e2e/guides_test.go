@@ -96,7 +96,7 @@ func TestGuides(t *testing.T) {
 	// The next command must not overtake the reload of an edited file.
 	const restartAfterEdits = `sed() { command sed "$@"; kaasd start kaasd.yaml; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
-	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
+	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo|\./certificate\.sh) `)
 	longRun := regexp.MustCompile(`--duration 1[25]s`)
 	// TestResticBackupOutlivesTheDisk and the package docker run these blocks.
 	elsewhere := regexp.MustCompile(`\b(restic|rclone|sudo) |/mnt/backups`)
@@ -126,7 +126,7 @@ func TestGuides(t *testing.T) {
 			`user-principal 'shop.checkout' are producer_byte_rate=1048576.0`,
 			`Completed updating config for user ANONYMOUS`, steadyRate(),
 		}},
-		{"security", "", []string{
+		{"security", "cat " + harness.Root() + "/deploy/tls/certificate.sh >certificate.sh; chmod +x certificate.sh\n", []string{
 			`wrote shared/admin\.properties`, `created topic orders`,
 			`SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
 			`notAfter=`, `transactional-id +search\. +prefixed +all`,
@@ -135,7 +135,7 @@ func TestGuides(t *testing.T) {
 			`shop\.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop\. +20MiB`,
 			`removed shop from`, `delete +topic +shop.invoices`, `deleted tenant shop`, `shop.reader +restricted`,
 		}},
-		{"authentication#Changing a password", shared + shop + twoBillings, []string{
+		{"security#Changing a password", shared + shop + twoBillings, []string{
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`,
 			`added billing2`, `"matched": ?0`, `removed billing from`,
 		}},
@@ -148,7 +148,7 @@ func TestGuides(t *testing.T) {
 		{"tenants#Add tenants to an existing broker", existingBroker + shellOf("security#Name the authorizer"), []string{
 			`(?s)(records: 1\n.*){9}`, `added shop `, `(?m)^shop\.orders `, `TOPIC_AUTHORIZATION_FAILED.*\nkept out`,
 		}},
-		{"tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
+		{"reference/tenants#Without the file or a namespace", shared + webAndAds + events, []string{`(?m)^click$`}},
 		{"tenants#Limit what a tenant holds", shared + shop, []string{
 			`shop +max_groups +\S+ +500`, `shop +total_retention +\S+ +100GiB`, `shop +max_storage +\S+ +200GiB`,
 			`exempt from .*retention\.bytes=-1`, `SIZE\nledger +1 +1 +0 B`, `retention\.ms .*86400000`,
@@ -168,8 +168,9 @@ func TestGuides(t *testing.T) {
 			t.Parallel()
 			script := guide.setup
 			text := readGuide(t, guide.page)
-			if guide.page == "security" { // that section begins with a broker of its own
+			if guide.page == "security" { // these sections begin with brokers of their own
 				text = strings.Replace(text, readGuide(t, "security#Name the authorizer"), "", 1)
+				text = strings.Replace(text, readGuide(t, "security#Changing a password"), "", 1)
 			}
 			for _, block := range blocks.FindAllStringSubmatch(text, -1) {
 				isShell := block[1] != "yaml" && block[1] != "text"

@@ -56,7 +56,7 @@ func TestDeletedTopicComesBackFromRestic(t *testing.T) {
 	s := newCopySite(t)
 	s.shell(trimmedOrders + "kaasd topic create other $OPERATOR; echo before | kaasd topic produce other $OPERATOR; restic init")
 	readInJava(t, s.Address, 400, 499)
-	s.shell(s.block("restic backup"))
+	s.shell(s.hourlyScript())
 	s.shell("kaasd topic delete orders --yes; echo after | kaasd topic produce other $OPERATOR")
 
 	restore := strings.Replace(s.block("kaasd topic copy"), "--command-config admin.properties", "$OPERATOR", 1)

@@ -33,6 +33,14 @@ func CodeBlock(t testing.TB, page, language, text string) string {
 	return ""
 }
 
+// RepositoryFile returns the text of a script or example that the manual names, such as "deploy/backup/restic.sh".
+func RepositoryFile(t testing.TB, name string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(Root(), name))
+	Must(t, err)
+	return string(content)
+}
+
 // GraphOfREADME returns the expression in the README's link to Prometheus.
 func GraphOfREADME(t testing.TB) string {
 	t.Helper()

@@ -1,5 +1,3 @@
-// Package soak tells a test how long it may run. "make soak" sets SOAK=1, and "make soak-long"
-// sets SOAK=long.
 package soak
 
 import (

@@ -35,6 +35,8 @@ cluster:
   stopped: false
   # Gives each broker a Service, and advertises its name, such as kaasd-0.kafka.svc, instead of the pod's.
   # Clients then need not wait for DNS after a restart. The brokers' certificate must cover these names.
+  # To turn it on without an outage, add the names to the certificate, wait two minutes, and upgrade.
+  # Turning it off, also by helm rollback, deletes the Services at once, and clients wait for each broker's restart.
   fixedAddresses: false
   # A volume source for the cache, such as {ephemeral: {volumeClaimTemplate: ...}}.
   # The default is an emptyDir, with a request for cluster.cache.bytes of ephemeral-storage.

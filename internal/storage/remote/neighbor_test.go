@@ -228,7 +228,7 @@ func (load neighborLoad) run(c *cluster) (r neighborResult) {
 
 // Each load runs without and with turns, and copies gigabytes.
 //
-// Measured with 0.8.0 in virtual time, without and then with turns. docs/reference/benchmarks.md has more cases.
+// Measured with 0.8.0 in virtual time, without and then with turns.
 //
 //	store                                      quiet p50, ms  neighbor's MB/s  WAL PUTs per second
 //	10 ms away at 40 MB/s, with checkpoints    1,523; 214     15; 21           41; 40

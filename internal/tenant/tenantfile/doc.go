@@ -20,7 +20,7 @@
 //  7. Whether this file or the credentials file arrives first, an entry has the same result or is
 //     pending. What a file or the settings declare therefore counts as no takeover.
 //
-// docs/reference/tenants.md#what-the-file-cannot-prevent has the exceptions.
+// "kaasd tenant apply --help" has the exceptions.
 //
 // For example, one edit removes the user intern from a tenant and adds the user billing, which
 // leaves the entry pending. intern must not keep its access meanwhile, so it is removed at once.

@@ -58,7 +58,6 @@ var fastCommitCases = []fastCommitCase{
 //
 // A tenant that sends all it can gets 12.9 MB/s without, and 13.3 MB/s with. With four clients of each, the
 // medians of offset commits and transactions change by 2% or less (one round, beside other work).
-// docs/reference/benchmarks.md has the other cases.
 func BenchmarkFastCommits(b *testing.B) {
 	stores := runModeledStores(b)
 	for _, tc := range fastCommitCases {

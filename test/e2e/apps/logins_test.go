@@ -40,7 +40,7 @@ public class App {
 
 // loginExample returns the first block in the guide's section on logins that contains text.
 func loginExample(t *testing.T, text string) string {
-	guide, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "applications.md"))
+	guide, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "clients.md"))
 	must(t, err)
 	_, section, _ := strings.Cut(string(guide), "\n## Log in from any language\n")
 	for _, block := range regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$").FindAllStringSubmatch(section, -1) {
@@ -48,7 +48,7 @@ func loginExample(t *testing.T, text string) string {
 			return block[1]
 		}
 	}
-	t.Fatalf("docs/applications.md has no example with %q", text)
+	t.Fatalf("docs/clients.md has no example with %q", text)
 	return ""
 }
 

@@ -4,8 +4,6 @@ package apps
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,15 +15,10 @@ import (
 	"kaasd/test/harness"
 )
 
-// guideProperties returns the configuration in docs/migration.md with the test's addresses.
+// guideProperties returns the example configuration with the test's addresses.
 func guideProperties(t *testing.T, kafka, kaasd *cluster) string {
-	guide, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "migration.md"))
-	must(t, err)
-	block := regexp.MustCompile("(?s)```properties\n(.*?)```").FindSubmatch(guide)
-	if block == nil {
-		t.Fatal("docs/migration.md has no properties block")
-	}
-	return regexp.MustCompile(`.*bootstrap\.servers.*`).ReplaceAllString(string(block[1]), "") +
+	example := harness.RepositoryFile(t, "deploy/mirrormaker/mm2.properties")
+	return regexp.MustCompile(`.*bootstrap\.servers.*`).ReplaceAllString(example, "") +
 		fmt.Sprintf("kafka.bootstrap.servers=%s\nkaasd.bootstrap.servers=%s\nkaasd.plugin.discovery=service_load\n", kafka.address, kaasd.address)
 }
 

@@ -44,7 +44,7 @@ func testStateUnderTotal(t *testing.T, b *harness.Broker) {
 	for _, topic := range data {
 		c.createTopic(topic, 1, nil)
 	}
-	c.mustRun("", "topic create _schemas --partitions 1 --config cleanup.policy=compact") // as in docs/team-tools.md
+	c.mustRun("", "topic create _schemas --partitions 1 --config cleanup.policy=compact") // as in docs/clients.md#tools-for-a-team
 	c.overflowTotal()
 	c.joinAcrossRestart()
 	c.connectAcrossRestart()

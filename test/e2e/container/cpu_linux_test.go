@@ -187,7 +187,14 @@ func TestClusterKeepsItsLeaseUnderCPULimit(t *testing.T) {
 	}
 }
 
-// BenchmarkCPU reports the figures for the CPU in docs/reference/benchmarks.md.
+// BenchmarkCPU reports the figures of docs/performance.md#in-a-container. Kafka gets its CPU limit after a warm-up
+// of 10 s, and its waits are cut short when the load ends. Rates can vary by a factor of two between rounds.
+//
+// The other loads, measured with 0.13.0 on 2 cores of an AMD EPYC:
+//
+//	load                                   quiet p99, ms  on Kafka  busy MB/s  on Kafka
+//	0.5 cores, 64 connections with gzip    2.6            2,600     10         7.6
+//	0.3 cores, 4 connections that replay   13             4,100     79         117
 func BenchmarkCPU(b *testing.B) {
 	loads := append([]cpuLoad{}, limitedLoads...)
 	for _, processors := range []int{1, manyProcessors} {

@@ -87,9 +87,7 @@ func testUsersInOwnDirectory(t *testing.T) {
 func testRestoreOfContainer(t *testing.T) {
 	c := newCheckout(t)
 	removeAfter(t, "kaasd")
-	recipe := func(text string) string {
-		return strings.ReplaceAll(steps(t, "docs/backup.md", text), "/mnt/backups", c.dir)
-	}
+	recipe := func(action string) string { return "deploy/backup/container.sh " + action + " " + c.dir + "/monday" }
 	container := "id() { echo 1000; }\n" + containerWithUsers(t)
 	c.run("docker volume rm -f kaasd-records; install -d -o 1000 -g 1000 users")
 	c.run(container + "docker exec kaasd kaasd perf produce --topic orders --bytes 1MiB --command-config alice.properties")
@@ -99,9 +97,9 @@ func testRestoreOfContainer(t *testing.T) {
 		t.Fatal("the topic has no records")
 	}
 
-	c.run(recipe("backup /saved/data"))
+	c.run(recipe("save"))
 	c.run("docker rm -f kaasd; docker volume rm kaasd-records; rm -r users")
-	c.run(recipe("--data-dir /saved/data"))
+	c.run(recipe("restore"))
 	start, _, _ := strings.Cut(container, "docker exec")
 	c.run(start)
 	awaitReady(t, "kaasd")

@@ -95,8 +95,8 @@ func testComposeLifetime(t *testing.T, e *engine) {
 	c.await("", earlySamples)
 
 	c.awaitBroker()
-	c.run(steps(t, "docs/backup.md", "kaasd storage backup /backup/data"))
-	restore := steps(t, "docs/backup.md", "--data-dir /backup/data")
+	c.run(steps(t, "docs/backup.md", "compose.sh save"))
+	restore := steps(t, "docs/backup.md", "compose.sh restore")
 	c.expectFailure("is not empty", restore)
 	c.loseMachine()
 	c.run(restore)
@@ -126,9 +126,14 @@ func testComposeLifetime(t *testing.T, e *engine) {
 // backUpWithRestic runs the hourly script twice on the host.
 func (c *checkout) backUpWithRestic() {
 	c.run("export RESTIC_REPOSITORY=/mnt/restic RESTIC_CACHE_DIR=/mnt/cache RESTIC_PASSWORD=test\nrestic init")
-	prepare := strings.ReplaceAll(steps(c.t, "docs/backup.md", "docker volume inspect"), "/usr/local/bin", c.dir)
+	var prepare string // the indented commands in the script's header
+	for line := range strings.Lines(harness.RepositoryFile(c.t, "deploy/backup/compose.sh")) {
+		if command, ok := strings.CutPrefix(line, "#   "); ok {
+			prepare += strings.ReplaceAll(command, "/usr/local/bin", c.dir)
+		}
+	}
 	for range 2 {
-		output := run(c.t, "sh", c.args(prepare+steps(c.t, "docs/backup.md", "restic backup"))...)
+		output := run(c.t, "sh", c.args(prepare+"deploy/backup/restic.sh")...)
 		expect(c.t, output, "from the running broker", "marked as uploaded")
 	}
 }
@@ -174,13 +179,13 @@ func testComposeWithBucket(t *testing.T) {
 // testPackageLifetime continues on a machine whose team shop has written the record "first".
 func testPackageLifetime(t *testing.T) {
 	dir := t.TempDir()
-	run(t, "sh", "-ec", `cd "$0"; `+createCertificate, dir)
+	run(t, "sh", "-ec", `cp deploy/backup/package.sh "$0"; cd "$0"; `+createCertificate, dir)
 	docker(t, "cp", dir+"/.", machine+":/mnt")
 	shell(t, "cd /mnt\n"+steps(t, "docs/security.md", "sudo systemctl restart kaasd"))
 	const login = " --command-config /mnt/shop.tls.properties"
 	shell(t, "echo second | kaasd topic produce orders"+login)
 	expect(t, shell(t, documented(t, "sudo kaasd init ")+" --keep-existing"), "kept /etc/kaasd/kaasd.yaml")
-	shell(t, steps(t, "docs/backup.md", "-C /etc kaasd"))
+	shell(t, "/mnt/package.sh save /mnt/backups/monday")
 	docker(t, "cp", machine+":/mnt/.", dir)
 	docker(t, "rm", "-f", machine)
 
@@ -188,7 +193,7 @@ func testPackageLifetime(t *testing.T) {
 	shell(t, "useradd --system other") // takes the ID that kaasd had
 	installDeb(t, "new")
 	docker(t, "cp", dir+"/.", machine+":/mnt")
-	shell(t, steps(t, "docs/backup.md", "systemctl enable"))
+	shell(t, "/mnt/package.sh restore /mnt/backups/monday")
 	shell(t, "echo third | kaasd topic produce orders"+login)
 	equal(t, "records", shell(t, "kaasd topic consume orders 2>/dev/null"+login), "first\nsecond\nthird")
 }

@@ -52,4 +52,19 @@
 //
 // The table needs two free cores. A quiet team's p99 of several 100 ms in all rows is the sign of a starved run.
 // The sandbox has a cgroup of its own, so nice does not protect it from other processes.
+//
+// # Backlogs
+//
+// Default producers each send their records of 10 kB at once, across a round trip of 40 ms. Measured with
+// 0.13.0 on 2 cores of an AMD EPYC, in the part links of the soak, and no record was missing:
+//
+//	link             producers                    memory.limit  the link needs  time  copies
+//	20 Mbit/s        80 kafka-go, 60 records      1 GiB         19 s            30 s  120
+//	50 Mbit/s        200 kafka-go, 60 records     1 GiB         19 s            30 s  0
+//	20 Mbit/s        80 franz-go, 95 records      1 GiB         30 s            72 s  0
+//	1 Mbit/s each    200 kafka-go, 60 records     512 MiB       5 s             17 s  60
+//	250 kbit/s each  87 sarama, 84 records        256 MiB       27 s            60 s  0
+//
+// A larger backlog can be too much for Kafka too: 163 franz-go producers with 84 records each lost over 90% of
+// them behind 20 Mbit/s.
 package goodput

@@ -53,6 +53,10 @@ pools:
 //
 // The broker is stopped after a third of the time, and killed after two thirds. The fleets run in another pod with
 // the broker's CPU request, so they cannot starve it. Prometheus evaluates the shipped alerts all the while.
+//
+// With 0.13.0 on 2 cores of an AMD EPYC, every record was stored, and only the throttled kafka-go fleet stored
+// copies: 66 of 48,000. The quiet service's p99 was 21 ms, and the broker held up to 266 MiB with its sockets.
+// A p99 can vary by a factor of two between runs.
 func TestMixedLoad(t *testing.T) {
 	soak.Only(t)
 	var before, got *mixedResult

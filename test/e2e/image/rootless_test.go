@@ -55,12 +55,8 @@ func testRootless(t *testing.T) {
 	container := harness.ShellBlock(t, "docs/install.md", `"$PWD/users:/users"`)
 	rootless := strings.Replace(container, `--user "$(id -u):$(id -g)"`, "--user 0:0", 1)
 	start, _, _ := strings.Cut(rootless, "docker exec")
-	recipe := func(text string) string {
-		return strings.ReplaceAll(harness.ShellBlock(t, "docs/backup.md", text), "/mnt/backups", home)
-	}
 	write(t, home+"/container.sh", container)
-	write(t, home+"/backup.sh", recipe("backup /saved/data"))
-	write(t, home+"/restore.sh", recipe("--data-dir /saved/data"))
+	write(t, home+"/backup.sh", harness.RepositoryFile(t, "deploy/backup/container.sh"))
 	write(t, home+"/session.sh", fmt.Sprintf(`podman load -q -i image.tar
 podman tag %[1]s kaasd:latest
 podman info --format 'rootless={{.Host.Security.Rootless}}'
@@ -72,9 +68,9 @@ docker exec kaasd kaasd perf produce --topic orders --bytes 1MiB --command-confi
 orders() { docker exec kaasd kaasd topic consume orders --command-config alice.properties >records; sort records | cksum; }
 before=$(orders)
 test -s records
-podman unshare sh -e backup.sh
+podman unshare sh backup.sh save "$PWD/monday"
 docker rm -f -t 0 kaasd; docker volume rm kaasd-records; rm -r users
-podman unshare sh -e restore.sh
+podman unshare sh backup.sh restore "$PWD/monday"
 %[3]s
 until docker exec kaasd kaasd health; do sleep 0.1; done
 test "$(orders)" = "$before"

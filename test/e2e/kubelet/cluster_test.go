@@ -25,7 +25,7 @@ func TestBundledEtcd(t *testing.T) {
 	s.writeValues(append(values, "cluster: {etcd: {storageClass: missing}}")...)
 	s.expectFailure("helm install"+helmArgs+"--values values.yaml --timeout 10s", "post-install")
 	s.writeValues(append(values, "cluster: {etcd: {storageClass: standard}}")...)
-	s.follow(chartGuide, storageClassBlock)
+	s.procedure("correct-storage-class.sh")
 	s.useCluster()
 	load := s.startLoad()
 	s.expectOnlyCertificates()
@@ -33,7 +33,7 @@ func TestBundledEtcd(t *testing.T) {
 
 	s.step("storage class of bound claims", func() {
 		before := s.ids("pvc,pods")
-		s.follow(chartGuide, storageClassBlock)
+		s.procedure("correct-storage-class.sh")
 		s.awaitEtcd()
 		s.awaitBrokers()
 		s.expectSame("claims and pods", s.ids("pvc,pods"), before)

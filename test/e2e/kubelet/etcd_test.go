@@ -4,8 +4,11 @@ package kubelet
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"time"
+
+	"kaasd/test/harness"
 )
 
 func (s *site) certificate() string {
@@ -53,19 +56,20 @@ func (s *site) expectRefusedUpgrade() {
 	s.expectSame("pods", s.ids("pods"), before)
 }
 
-// replaceMember runs the guide's block for kaasd-etcd-1, which has lost its volume. The first attempts fail.
+// replaceMember runs the chart's script for kaasd-etcd-1, which has lost its volume. The first attempts fail.
 func (s *site) replaceMember() {
-	recipe := s.block(chartGuide, "member add")
+	const recipe = chartScripts + "replace-etcd-member.sh kaasd-etcd-1"
 
 	// The wrong name would take the volume of one of the last two members.
 	claims := s.ids("pvc")
-	s.expectFailure(strings.NewReplacer("lost=kaasd-etcd-1", "lost=kaasd-etcd-2", "Ready --timeout 1m", "Ready --timeout 2s").Replace(recipe),
-		"pods/kaasd-etcd-1")
+	s.expectFailure(chartScripts+"replace-etcd-member.sh kaasd-etcd-2", "pods/kaasd-etcd-1")
 	s.expectSame("claims", s.ids("pvc"), claims)
 
 	for _, command := range []string{"member list", "member remove", "member add", "create configmap"} {
-		failing := fmt.Sprintf(`kubectl() { case "$*" in *%q*) echo timed out >&2; return 1 ;; esac; command kubectl "$@"; }`, command)
-		output, err := s.tryWhileUnhealthy(failing + "\n" + recipe)
+		const failing = "#!/bin/sh\n" + `case "$*" in *%q*) echo timed out >&2; exit 1 ;; esac; exec %s "$@"`
+		bin := s.t.TempDir()
+		harness.Must(s.t, os.WriteFile(bin+"/kubectl", fmt.Appendf(nil, failing, command, s.Run("command -v kubectl")), 0o700))
+		output, err := s.tryWhileUnhealthy("PATH=" + bin + ":$PATH " + recipe)
 		if err == nil || !strings.Contains(output, "timed out") {
 			s.t.Fatalf("got error %v, want the failure of %q:\n%s", err, command, output)
 		}
@@ -89,7 +93,7 @@ func (s *site) replaceMember() {
 	}
 }
 
-// tryWhileUnhealthy repeats a block as the guide says. etcd refuses to change its members for 5 s after two have reconnected.
+// tryWhileUnhealthy repeats a script as its header says. etcd refuses to change its members for 5 s after two have reconnected.
 func (s *site) tryWhileUnhealthy(script string) (output string, err error) {
 	for range 5 {
 		if output, err = s.Try(pasted + script); !strings.Contains(output, "unhealthy cluster") {
@@ -104,10 +108,10 @@ func (s *site) tryWhileUnhealthy(script string) (output string, err error) {
 func (s *site) recoverFromBucket() {
 	before := s.shape()
 	s.loseVolumes("kaasd-etcd-0", "kaasd-etcd-1", "kaasd-etcd-2")
-	s.follow(chartGuide, "delete pvc -l")
-	s.follow(chartGuide, "delete pvc -l")
-	s.expect(s.follow(chartGuide, "cluster.job.command=recover"), "job kaasd-recover succeeded")
-	s.follow(chartGuide, startBlock)
+	s.procedure("delete-etcd.sh")
+	s.procedure("delete-etcd.sh")
+	s.expect(s.procedure("recover.sh"), "job kaasd-recover succeeded")
+	s.procedure("start.sh")
 	s.awaitBrokers()
 	s.expectSame("Services and brokers", s.shape(), before)
 	s.Run("kubectl -n kafka get configmap kaasd-etcd-formed")
@@ -116,9 +120,9 @@ func (s *site) recoverFromBucket() {
 // renewCertificates starts where an earlier attempt has deleted only one of the Secrets.
 func (s *site) renewCertificates() {
 	before, certificate := s.shape(), s.certificate()
-	s.expect(s.follow(chartGuide, "-enddate"), "notAfter")
+	s.expect(s.procedure("renew-etcd-certificates.sh --check"), "notAfter")
 	s.Run("kubectl -n kafka delete secret kaasd-etcd-member")
-	s.follow(chartGuide, "delete secret kaasd-etcd-member")
+	s.procedure("renew-etcd-certificates.sh")
 	s.awaitBrokers()
 	if s.certificate() == certificate {
 		s.t.Error("the renewal has kept the certificates")

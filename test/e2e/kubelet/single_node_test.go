@@ -18,7 +18,7 @@ func TestSingleNode(t *testing.T) {
 	s.Run("helm install" + helmArgs + "--values values.yaml")
 	s.Await("kubectl -n kafka get pod/kaasd-0 pvc/data-kaasd-0")
 	s.writeValues("persistence: {storageClass: fast}")
-	s.follow(chartGuide, storageClassBlock)
+	s.procedure("correct-storage-class.sh")
 	s.awaitBrokers()
 	s.addUser()
 	s.saveClientFile()
@@ -59,12 +59,12 @@ func (s *site) backUp() {
 	s.Run("env $(cat restic.env) restic --no-cache init")
 
 	// The recipe tells a reader who has skipped its warning.
-	recipe := s.block(backupGuide, "--from cronjob/kaasd-backup")
+	recipe := s.block(backupGuide, "schedule.sh")
 	s.expectFailure("export START_SECONDS=15\n"+recipe, "untolerated taint", "has not started")
 	s.Run("kubectl -n kafka delete jobs --all; kubectl -n kafka delete secret restic")
 
 	s.repeatValues("deploy/helm/backup/backup.yaml")
-	s.expect(s.follow(backupGuide, "--from cronjob/kaasd-backup"), "succeeded")
+	s.expect(s.follow(backupGuide, "schedule.sh"), "succeeded")
 	metrics := s.Run(scrape + "kaasd-headless.kafka.svc:9404/metrics")
 	s.expect(metrics, `kaasd_backup_last_success_timestamp_seconds{kind="uploaded"} 1`)
 
@@ -78,7 +78,7 @@ func (s *site) backUp() {
 		test -z "$(kubectl -n kafka logs job/second 2>&1)"
 		flock --unlock 9
 		deploy/helm/backup/wait.sh kafka job/second`)
-	s.follow(backupGuide, ">logins.json")
+	s.follow(backupGuide, "save-logins.sh")
 }
 
 func (s *site) restore() {
@@ -87,13 +87,12 @@ func (s *site) restore() {
 	s.edit(file, "storageClassName: null", "storageClassName: fast")
 
 	s.Run("sed s/RESTIC_PASSWORD=/RESTIC_PASSWORD=wrong/ restic.env | kubectl -n kafka create secret generic restic --from-env-file /dev/stdin")
-	recipe := s.block(backupGuide, "job/kaasd-restore")
+	recipe := s.block(backupGuide, "backup/restore.sh")
 	s.expectFailure(recipe, "wrong password", "job kaasd-restore failed")
 	s.Run(`kubectl -n kafka delete job/kaasd-restore pvc/data-kaasd-0 secret/restic
 		kubectl -n kafka create secret generic restic --from-env-file restic.env`)
 
-	_, lastTwo, _ := strings.Cut(recipe, "\n")
-	s.expect(s.Run(lastTwo), "job kaasd-restore succeeded")
+	s.expect(s.Run(recipe), "job kaasd-restore succeeded")
 	s.Run("helm install" + helmArgs + "--values values.yaml")
 	s.awaitBrokers()
 	s.addUser()
@@ -113,13 +112,13 @@ func (s *site) importIntoCluster() {
 	const service = "kubectl -n kafka get service kaasd -o 'jsonpath={.metadata.uid}'"
 	before := s.Run(service)
 
-	// The first attempt fails, and the block is repeated.
-	recipe := s.block(chartGuide, "cluster.job.command=import")
+	// The first attempt fails, and the script is repeated.
+	const recipe = chartScripts + "import.sh"
 	s.Run("kubectl -n kafka get secret s3 -o yaml >s3.yaml; kubectl -n kafka patch secret s3 -p '{\"data\": {\"credentials\": \"\"}}'")
 	s.expectFailure(recipe, "job kaasd-import failed")
 	s.Run("kubectl replace --force -f s3.yaml")
 	s.expect(s.Run(pasted+recipe), "job kaasd-import succeeded")
-	s.follow(chartGuide, startBlock)
+	s.procedure("start.sh")
 	s.awaitBrokers()
 	s.expect(s.Run(service), before)
 	s.expectFailure("kubectl -n kafka get secret kaasd-etcd-member", "not found")

@@ -25,9 +25,7 @@ const (
 	chartGuide  = "docs/kubernetes.md"
 	backupGuide = "docs/backup.md"
 
-	// Texts that select blocks of chartGuide.
-	storageClassBlock = "--cascade=orphan"
-	startBlock        = "cluster.stopped=false,cluster.job.command="
+	chartScripts = "deploy/helm/kaasd/scripts/"
 
 	registry = "registry.example/private"
 	helmArgs = " kaasd deploy/helm/kaasd -n kafka "
@@ -78,6 +76,10 @@ func enter(t *testing.T) *site {
 	s.Publish("gcr.io/etcd-development/etcd:v3.7.5", kubelet.EtcdImage())
 	s.Publish(registry+"/kaasd-backup:latest", kubelet.Image{Programs: []string{"sh", "rm", "mkdir", "flock", "restic", "kaasd"}})
 
+	// The images are stand-ins, so docker does nothing.
+	standIns := t.TempDir()
+	harness.Must(t, os.WriteFile(standIns+"/docker", []byte("#!/bin/sh\n"), 0o700))
+	t.Setenv("PATH", standIns+":"+os.Getenv("PATH"))
 	t.Setenv("REGISTRY", registry)
 	t.Setenv("KAASD_CACHE", harness.Cache()) // the default depends on the working directory
 	t.Chdir(t.TempDir())
@@ -150,14 +152,20 @@ func (s *site) block(page, text string) string {
 }
 
 // pasted starts a script that runs as in a reader's terminal, which goes on after an error.
-// The images are stand-ins, so docker does nothing.
-const pasted = "set +e; docker() { :; }\n"
+const pasted = "set +e\n"
 
 // follow runs the commands of a guide.
 func (s *site) follow(page, text string) string {
 	s.t.Helper()
 	s.t.Logf("%s: %s", page, text)
 	return s.Run(pasted + s.block(page, text))
+}
+
+// procedure runs a script of the chart.
+func (s *site) procedure(command string) string {
+	s.t.Helper()
+	s.t.Log(command)
+	return s.Run(chartScripts + command)
 }
 
 // clusterValues returns the guide's values, with the test's bucket.

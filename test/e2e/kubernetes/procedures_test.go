@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,42 +24,54 @@ case "$*" in
 esac
 `
 
-// TestProceduresStopAtFirstError fails each command of the manual's blocks that delete or admit
+// varying matches a temporary directory, and the time in a job's name.
+var varying = regexp.MustCompile(`tmp\.\w+|kaasd-backup-\d+`)
+
+// TestProceduresStopAtFirstError fails each command of the manual's blocks and scripts that delete or admit
 // something. The shell has no -e, like the terminal into which a reader pastes them.
 func TestProceduresStopAtFirstError(t *testing.T) {
 	const stopAdmitting = "kubectl -n kafka delete configmap kaasd-etcd-join --ignore-not-found"
+	const chartScripts, backupScripts = "deploy/helm/kaasd/scripts/", "deploy/helm/backup/"
 	dir := t.TempDir()
-	must(t, os.MkdirAll(dir+"/deploy/helm/backup", 0o755))
-	for _, name := range []string{"kubectl", "helm", "kaasd", "etcdctl", "etcdutl", "rclone", "restic", "docker", "deploy/helm/backup/wait.sh"} {
+	must(t, os.MkdirAll(dir+"/deploy", 0o755))
+	harness.Run(t, harness.Command("cp", "-RL", deployDir+"/helm", dir+"/deploy"))
+	for _, name := range []string{
+		"kubectl", "helm", "kaasd", "etcdctl", "etcdutl", "rclone", "restic", "docker", backupScripts + "wait.sh", chartScripts + "wait.sh",
+	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(fakeProgram), 0o700))
 	}
-	for _, name := range []string{"config.tar", "tenants.yaml", "deploy/helm/backup/restore.yaml"} {
+	for _, name := range []string{"config.tar", "tenants.yaml", "logins.json"} {
 		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	for _, block := range []struct{ page, text, last string }{
-		{page: "kubernetes.md", text: "--cascade=orphan"},
-		{page: "kubernetes.md", text: "cluster.job.command=import"},
-		{page: "kubernetes.md", text: "member add", last: stopAdmitting},
-		{page: "kubernetes.md", text: "delete pvc -l"},
-		{page: "kubernetes.md", text: "cluster.job.command=recover"},
-		{page: "kubernetes.md", text: "delete secret kaasd-etcd-member"},
-		{page: "kubernetes.md", text: "patch secret"},
+	for _, block := range []struct{ page, text, last string }{ // without a page, text is the command
+		{text: chartScripts + "correct-storage-class.sh"},
+		{text: chartScripts + "import.sh"},
+		{text: chartScripts + "replace-etcd-member.sh kaasd-etcd-1", last: stopAdmitting},
+		{text: chartScripts + "delete-etcd.sh"},
+		{text: chartScripts + "recover.sh"},
+		{text: chartScripts + "renew-etcd-certificates.sh"},
+		{text: chartScripts + "renew-client-files.sh alice kaasd-tls kaasd.kafka.svc:9092"},
 		{page: "cluster-operations.md", text: "rclone sync store:kaasd/kaasd backup:"},
-		{page: "cluster-operations.md", text: "&&\n     etcdutl"},
+		{page: "cluster-operations.md", text: "&&\n  etcdutl"},
 		{page: "cluster.md", text: "kaasd cluster recover"},
-		{page: "backup.md", text: "job/kaasd-restore"},
+		{page: "backup.md", text: backupScripts + "schedule.sh"},
+		{page: "backup.md", text: backupScripts + "restore.sh"},
 		{page: "tenants.md", text: "tenant delete shop --delete-data --dry-run"},
 		{page: "migration.md", text: "--access acl"},
 	} {
-		script := harness.ShellBlock(t, "docs/"+block.page, block.text)
+		script := block.text
+		if block.page != "" {
+			script = harness.ShellBlock(t, "docs/"+block.page, block.text)
+		}
 		for _, shell := range []string{"sh", "bash"} {
 			run := func(failAt int) ([]string, error) {
 				calls := filepath.Join(t.TempDir(), "calls")
 				cmd := harness.Command(shell, "-c", script)
 				cmd.Dir = dir
-				cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "CALLS=" + calls, fmt.Sprint("FAIL_AT=", failAt)}
+				cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "CALLS=" + calls, fmt.Sprint("FAIL_AT=", failAt), "REGISTRY=registry.example"}
 				err := cmd.Run()
-				return strings.Split(strings.TrimSpace(string(readFile(t, calls))), "\n"), err
+				text := varying.ReplaceAllString(string(readFile(t, calls)), "X")
+				return strings.Split(strings.TrimSpace(text), "\n"), err
 			}
 			all, err := run(0)
 			if err != nil || len(all) < 2 {

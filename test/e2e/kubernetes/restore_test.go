@@ -57,7 +57,7 @@ func (c *cluster) testRestore(t *testing.T) {
 	var secrets json.RawMessage
 	must(t, c.get(old.path("v1", "secrets?labelSelector=app.kubernetes.io/managed-by=kaasd-sync"), &secrets))
 	must(t, os.WriteFile(dir+"/secrets.json", secrets, 0o600))
-	run("kubectl() { cat secrets.json; }\n" + harness.ShellBlock(t, "docs/backup.md", ">logins.json"))
+	run("kubectl() { cat secrets.json; }\n" + harness.RepositoryFile(t, "deploy/helm/backup/save-logins.sh"))
 	broker.Kill()
 
 	r := c.install(t, "restored", "--values", values("restored"))

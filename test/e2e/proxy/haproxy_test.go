@@ -40,7 +40,7 @@ func place(b *harness.Broker, id int32) {
 func advertised(id int32) string { return fmt.Sprint("192.0.2.10:", 9100+id) }
 
 func printedConfig(t *testing.T) string {
-	return harness.CodeBlock(t, guide, "haproxy", "listen bootstrap")
+	return harness.RepositoryFile(t, "deploy/haproxy/haproxy.cfg")
 }
 
 // replace changes a configuration, which must contain old.

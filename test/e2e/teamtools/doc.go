@@ -1,4 +1,4 @@
-// Package teamtools runs the steps of docs/team-tools.md for two teams, with OpenTofu, its Kafka
+// Package teamtools runs the steps of README.md for two teams, with OpenTofu, its Kafka
 // provider and kaskade.
 //
 // The test runs in a sandbox (see kaasd/test/harness/sandbox), so it uses the guide's ports and

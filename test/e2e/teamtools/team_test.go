@@ -18,7 +18,7 @@ import (
 	"kaasd/test/harness"
 )
 
-const guide = "docs/team-tools.md"
+const guide = "test/e2e/teamtools/README.md"
 
 // installTools puts the tools into PATH. "tofu init" finds the provider in a directory.
 func installTools(t *testing.T) {

@@ -10,7 +10,7 @@ second apply, which would otherwise lock the running pods out. */}}
 {{- /* A renewal stops the brokers first, and must get past that step to delete the remaining Secret. */}}
 {{- $onlyStops := and .Values.cluster.stopped (not (.Values.cluster.job).command) }}
 {{- if and (eq (len $data) 1) (not $onlyStops) }}
-  {{- printf "only one of the Secrets %s-member and %[1]s-client exists (restore the other, or renew both as docs/kubernetes.md says)" $name | fail }}
+  {{- printf "only one of the Secrets %s-member and %[1]s-client exists (restore the other, or renew both with the chart's scripts/renew-etcd-certificates.sh)" $name | fail }}
 {{- else if not $data }}
   {{- $days := 3653 }}
   {{- $ca := genCAWithKey (print $name "-ca") $days (genPrivateKey "ecdsa") }}

@@ -1,0 +1,36 @@
+#!/bin/sh
+# Usage: rclone.sh init|save|restore REMOTE:BUCKET
+#
+# Uploads a backup of the single node in KAASD_DATA_DIR with rclone. See docs/backup.md.
+# Run init once, and then save from a systemd timer, or from cron under "flock -n", because runs
+# must not overlap. Run restore as the broker's user, with an empty KAASD_DATA_DIR.
+#
+# An interrupted sync leaves a mix of two backups. So the script alternates between the directories
+# 0 and 1, and the file "latest" names the complete one. rclone uploads each changed file in full.
+# It does not encrypt the secrets in the backup, so restrict the bucket.
+set -eu
+case $#:${1:-} in
+2:init)
+  echo 0 | rclone rcat "$2/latest"
+  ;;
+2:save)
+  copy=$KAASD_DATA_DIR/.linked
+  rm -rf "$copy" # a killed run leaves it behind
+  trap 'rm -rf "$copy"' EXIT
+  kaasd storage backup --link "$copy"
+  latest=$(rclone cat "$2/latest")
+  rclone sync "$copy" "$2/$((1 - latest))"
+  echo $((1 - latest)) | rclone rcat "$2/latest"
+  kaasd storage mark-uploaded "$copy"
+  ;;
+2:restore)
+  umask 027 # rclone keeps no file modes
+  latest=$(rclone cat "$2/latest")
+  rclone copy "$2/$latest" "$KAASD_DATA_DIR"
+  kaasd storage verify "$KAASD_DATA_DIR"
+  ;;
+*)
+  echo "usage: $0 init|save|restore REMOTE:BUCKET" >&2
+  exit 2
+  ;;
+esac
