@@ -88,7 +88,7 @@ export async function narrowTenant(page) {
 export async function commandsWork(page) {
   await runOffered(page, /--client-id-prefix/);
   await page.click('#client-table tr:has-text("checkout") a');
-  await shows(page, "dialog tr", /^produce \d+ KiB\/s .*prefix.* Kafka API/);
+  await shows(page, "dialog tr", /^produce \d+ KiB\/s .*prefix.* set by ANONYMOUS, until /);
 }
 
 /** @param {Page} page */

@@ -227,9 +227,10 @@ export async function fillingDisk(page) {
 
 /** @param {import("playwright-core").Page} page */
 export async function waitingClient(page) {
-  await showsWait(page, { for: "disk", share: 0.8 }, "disk", "disk. A higher quota");
+  await showsWait(page, { for: "disk", share: 0.8 }, "disk", "broker's disk. A higher quota");
+  await showsWait(page, { for: "sync", share: 0.8 }, "sync", "sync of its writes.* Batch more, or send without waiting");
   const limited = { for: "cpu", share: 0.8, cpu_limit_cores: 0.5 };
-  await showsWait(page, limited, "cpu limit", "CPU, because the container has reached its CPU limit of 0.5 cores");
+  await showsWait(page, limited, "cpu limit", "broker's CPU, because the container has reached its CPU limit of 0.5 cores");
 }
 
 /**
@@ -251,7 +252,7 @@ async function showsWait(page, waiting, cause, advice) {
   await openView(page, "Clients");
   await shows(page, ROWS, new RegExp(`^billing alice Waiting 80% for ${cause}`));
   await page.click(`${ROWS}:has-text("billing") .sparkline`);
-  await shows(page, "dialog .advice", new RegExp(`^It waits 80% of the time for the broker's ${advice}`));
+  await shows(page, "dialog .advice", new RegExp(`^It waits 80% of the time for the ${advice}`));
   await closeDetail(page);
   await page.unrouteAll({ behavior: "wait" });
 }
