@@ -37,7 +37,7 @@ const (
 
 // listings are the endpoints under /v1 that need no parameter.
 var listings = []string{
-	"status", "quotas", "usage", "usage/peaks", "bottlenecks", "policy", "tenants", "history",
+	"status", "quotas", "quotas/review", "usage", "usage/peaks", "bottlenecks", "policy", "tenants", "history",
 	"connections", "users", "topics", "groups", "cluster",
 }
 
