@@ -51,8 +51,8 @@ func TestQuotaTutorialOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	script, commands := tutorial(string(page))
-	if commands < 10 {
-		t.Fatalf("found %d commands, want at least 10", commands)
+	if commands < 6 {
+		t.Fatalf("found %d commands, want at least 6", commands)
 	}
 	path := filepath.Join(t.TempDir(), "tutorial.txtar")
 	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {

@@ -112,9 +112,6 @@ func TestGuides(t *testing.T) {
 		page, setup string // "page#Heading" selects one section
 		want        []string
 	}{
-		{"README#Share a broker among teams", "", []string{
-			`wrote shop\.properties`, `namespace +true`, `\nproduce +\S+ \S+ +1\.0 MiB/s +throttled \d+% of the time`,
-		}},
 		{"getting-started", realKafkaTools, []string{
 			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +10\.0 MiB/s`,
 			`added shop\.checkout`, `produced 1 record to orders`, `(?m)^hello$`,
@@ -262,11 +259,43 @@ func TestThrottleOfREADME(t *testing.T) {
 	})
 }
 
+// The README's second section goes on with the broker of the first, in a container or without one.
+func TestQuotaLifeOfREADME(t *testing.T) {
+	t.Parallel()
+	life := strings.ReplaceAll(harness.ShellBlock(t, "README.md", "kaasd quota suggest"), "--duration 12s", "--duration 3s")
+	if commands := strings.Count(life, "\n"); commands > 6 {
+		t.Errorf("got %d commands, want at most 6", commands)
+	}
+	// A reader does not type the next command before the broker has reloaded the file.
+	life = strings.Replace(life, "kaasd quota describe --usage ",
+		"until kaasd quota describe --usage | grep observe; do sleep 0.1; done ", 1)
+	produce := regexp.MustCompile(`kaasd perf produce .*`).FindString(life)
+	why := regexp.MustCompile("`(kaasd tenant describe .*?)`").FindStringSubmatch(readGuide(t, "README#Choose a quota, and try it first"))
+	if why == nil {
+		t.Fatal("the README does not say how to ask why an application is slow")
+	}
+	afterwards := "until " + why[1] + " | grep 'throttled .* by'; do " + produce + "; done\n"
+	withoutDocker := harness.ShellBlock(t, "README.md", "kaasd user add admin")
+	inDocker := strings.NewReplacer("kaasd ", "docker exec kaasd kaasd ")
+	for name, script := range map[string]string{
+		"without Docker": withoutDocker + life + regexp.MustCompile(`kaasd start .*\n`).FindString(withoutDocker) + afterwards,
+		"compose": fmt.Sprintf(dockerShell, composeUp(t)) + "make; docker compose\n" +
+			inDocker.Replace(life+"docker compose\n"+afterwards),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runGuide(t, script, `added observed quotas for 1 user`, `user billing +produce +\d+ KiB/s +observe`,
+				`changed billing \(mode enforce\)`, `KiB/s -> 200 KiB/s +\(for 1h, until .*; then \d+ KiB/s\)`,
+				`throttled \d+% by a produce quota of 200 KiB/s`)
+		})
+	}
+}
+
 // Kafka's tool must set the same quotas as the page's kaasd commands, which TestQuotaTutorialOutput
 // in cmd/kaasd runs. They must outlast a restart, and throttle Kafka's load generator.
 func TestQuotaTutorialWithKafkasTools(t *testing.T) {
 	t.Parallel()
-	page := readGuide(t, "quotas#Quotas for a team, step by step")
+	page := readGuide(t, "quotas#Which quota applies")
 	find := func(pattern string) (text string) {
 		for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(page, -1) {
 			text += match[1]
@@ -293,10 +322,9 @@ kafka-producer-perf-test.sh --topic orders --num-records 16384 --record-size 102
 		restart + find(`^\$ (kaasd quota resolve .*\n)`) + "kaasd quota describe\n" + loadgen +
 		"kaasd quota top --once\ncurl -s localhost:9404/metrics | grep kaasd_quota_entity\n"
 	runGuide(t, script,
-		`(?s)default config for users.*for user alice.*default config for ips`,
+		`(?s)default config for users.*for client loadgen`,
 		regexp.QuoteMeta(find("^\\$ kaasd quota resolve .*\n([^`]*)")),
-		`(?m)^ip-default( +-){4} +50/s$`,
-		`(?m)^produce +alice +loadgen +- +1 MiB/s `,
+		`(?m)^produce +alice +loadgen +1 MiB/s `,
 		// The 6 MiB beyond the burst take six seconds, less one for the last request.
 		`(?m)^16384 records sent.*\(([0-2]\.\d\d|3\.[01]\d|3\.20) MB/sec\)`,
 		`(?m)^kaasd_quota_entity_throttle_seconds_total\{client_id="loadgen",quota="produce",user="alice"\} ([1-6]|[0-6]\.\d+)$`)

@@ -10,8 +10,8 @@ import (
 	"kaasd/test/harness"
 )
 
-// TestNoisyClientGuide follows docs/policy.md with a noisy Java producer and a quiet
-// librdkafka producer.
+// TestNoisyClientGuide finds a noisy Java producer beside a quiet librdkafka producer, observes
+// a broker total as docs/policy.md describes, and enforces it.
 func TestNoisyClientGuide(t *testing.T) {
 	t.Parallel()
 	const (
