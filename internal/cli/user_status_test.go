@@ -78,7 +78,7 @@ func TestSlowSyncsAreExplained(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const load, remedy = "perf produce --topic orders --client-id cart --rate 100KiB", "batch more, or send without waiting"
+			const load, remedy = "perf produce --topic orders --client-id cart --batch-size 2KiB --rate 10MiB", "batch more, or send without waiting"
 			b := start(t)
 			alice := b.addProducer("alice")
 			alice.background(load + " --duration 10m")

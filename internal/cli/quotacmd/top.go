@@ -47,7 +47,7 @@ Columns:
   WAITING    part of the time in which the client waited for the cpu, disk,
              uploads, downloads or request memory, from 5%; "cpu limit" is the
              container's; "sync", from 10%, is the wait until its own writes
-             are durable
+             are durable, if it sends nothing more meanwhile
   EXCESS     rate above a limit in observe mode, which does not throttle
   THROTTLED  part of the last 11 seconds with a muted connection
   BY         what throttles the client: its quota, or a row of SHARED

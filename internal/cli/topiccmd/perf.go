@@ -31,13 +31,15 @@ const (
 	// minReportedWait is the shortest run in which a client can have waited long enough for the broker to report it.
 	minReportedWait = 500 * time.Millisecond
 	statusTimeout   = 3 * time.Second
+	// A run with keptUpPart of its target rate was not slow, so its waits need no note.
+	keptUpPart = 0.9
 
 	perfHelp = `
 
 Progress goes to stderr and the total to stdout. Sizes count record keys and
 values. Quotas also count protocol headers, so a throttled rate is slightly below
-its quota. If nothing has throttled the run, a note names what kaasd has made it
-wait for, such as the sync of its writes.`
+its quota. If the run is slow although nothing has throttled it, a note names what
+kaasd has made it wait for, such as the sync of its writes.`
 )
 
 // NewPerf returns the command "kaasd perf".
@@ -64,7 +66,7 @@ func newPerfProduce(a *app.App) *cobra.Command {
 	c.Flags().Var(sizeFlag{&producer.RecordSize, maxPerfBatch}, "record-size", "size of each record's value")
 	c.Flags().Var(sizeFlag{&producer.BatchSize, maxPerfBatch}, "batch-size", "maximum size of a record batch; a kaasd cluster needs about 1MB for full throughput")
 	c.Flags().Var(sizeFlag{&producer.Rate, maxPerfBytes}, "rate", "target rate in bytes per second (default unlimited)")
-	return (&perfCommand{App: a, verb: "produced", options: &producer.Options, load: producer}).bind(c)
+	return (&perfCommand{App: a, verb: "produced", options: &producer.Options, load: producer, target: &producer.Rate}).bind(c)
 }
 
 func newPerfConsume(a *app.App) *cobra.Command {
@@ -86,6 +88,7 @@ type perfCommand struct {
 	verb    string
 	kafka   client.Options
 	options *perf.Options // of load
+	target  *int64        // bytes per second; nil or 0 if there is none
 	load    interface {
 		Run(context.Context, perf.Dialer) (perf.Stats, error)
 	}
@@ -131,7 +134,8 @@ func (p *perfCommand) run(c *cobra.Command, _ []string) error {
 			output.Count(int(stats.Unacknowledged), "record", "records"))
 	}
 	err = errors.Join(err, p.printTotal(stats))
-	if stats.Throttled == 0 && stats.Elapsed >= minReportedWait {
+	hasKeptUp := p.target != nil && *p.target > 0 && stats.PerSecond(stats.Bytes) >= keptUpPart*float64(*p.target)
+	if stats.Throttled == 0 && stats.Elapsed >= minReportedWait && !hasKeptUp {
 		p.noteWait(c.Context(), clientID)
 	}
 	return err

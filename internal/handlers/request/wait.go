@@ -5,7 +5,6 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
-	"kaasd/internal/quota"
 	"kaasd/internal/tenant"
 )
 
@@ -67,21 +66,4 @@ func (s *Session) showWait(cause turns.Cause) (end func()) {
 		ofTenant.End()
 		ofClient.End()
 	}
-}
-
-// SyncWaiter shows a request's tenant and client as waiting for a sync. Unlike the Call, it stays valid while the
-// response waits and the connection serves further requests.
-type SyncWaiter struct {
-	holding *tenant.Holding
-	client  *quota.Client
-}
-
-// SyncWaiter returns the SyncWaiter of the request.
-func (c *Call) SyncWaiter() SyncWaiter { return SyncWaiter{c.holding.Load(), c.Quotas()} }
-
-// During calls wait, and counts its time.
-func (w SyncWaiter) During(wait func() error) error {
-	defer w.holding.BeginWait(turns.ForSync).End()
-	defer w.client.BeginWait(turns.ForSync).End()
-	return wait()
 }
