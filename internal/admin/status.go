@@ -121,6 +121,8 @@ type Counts struct {
 	Topics      int `json:"topics"`
 	Partitions  int `json:"partitions"`
 	Quotas      int `json:"quotas"` // entities with a base quota or an override
+	// ObservedQuotas counts the entries of the files with "mode: observe".
+	ObservedQuotas int `json:"observed_quotas,omitempty"`
 	// InactiveQuotas counts the entities whose stored quotas the quota model ignores.
 	InactiveQuotas int `json:"inactive_quotas"`
 	// OfflineLogs counts a single node's partitions and internal logs that reject all requests.

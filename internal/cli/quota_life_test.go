@@ -73,7 +73,7 @@ func TestSuggestedQuotasAreWrittenAndReviewed(t *testing.T) {
 
 			wantMatches(t, quota("suggest --file "+file), `measured for \S+, since \d{4}-\d\d-\d\d \d\d:\d\d UTC$`,
 				`^added observed quotas for 1 user `, `^alice +32 KiB/s \(peak .*\) +- +60s +observe$`,
-				`with a quota already: "bob", "carol"$`, `without traffic: "idle"$`, `without an entry .*: "ANONYMOUS"$`)
+				`with a quota already .*: "bob", "carol"$`, `without traffic: "idle"$`, `without an entry .*: "ANONYMOUS"$`)
 			content, _ := os.ReadFile(file)
 			got := strings.Join(strings.Fields(string(content)), "")
 			want := strings.Replace(strings.Join(strings.Fields(usersBeforeQuotas), ""), `"shop"}`,

@@ -37,7 +37,7 @@ func TestCommandsTellAnOperatorFromAMemberOfTheOnlyNamespace(t *testing.T) {
 	}
 	operator.must("tenant create a --namespace --users a,a.*,CN=app --admins a --client-properties DIR/a.properties")
 	operator.must("topic create a.t")
-	operator.want("tenant describe", "user admin, in no tenant", "no tenant of its own")
+	operator.want("tenant describe", "user admin, on", "no tenant of its own")
 
 	copyFrom := func(source sharedBroker) string {
 		return "topic copy t --tenant a --to u --dry-run --from-bootstrap " + source.address + " --from-command-config " + source.login

@@ -86,7 +86,7 @@ func TestTenantCreateWritesAClientFileThatWorks(t *testing.T) {
 	shop.wantError("tenant set shop --produce 1GiB", exit.Rejected, "CLUSTER_AUTHORIZATION_FAILED")
 	shop.wantError("tenant delete shop --yes --delete-data", exit.Rejected, "CLUSTER_AUTHORIZATION_FAILED")
 	shop.want("topic list", `shop\.orders`)
-	b.want("tenant describe", "user admin, in no tenant", "no tenant of its own")
+	b.want("tenant describe", "user admin, on", "no tenant of its own")
 }
 
 func TestQuotaCommandsDoNotCallAStoredTenantAPool(t *testing.T) {

@@ -28,19 +28,19 @@ func TestUserWithoutTenantSeesOnlyItself(t *testing.T) {
 		b.createTenant("shop", "--produce 3MiB")
 		alice, bob := b.addProducer("alice"), b.addProducer("bob")
 		b.must("quota set --user alice produce=1KiB")
-		b.must("quota set --user bob produce=5KiB")
+		b.must("quota set --user bob produce=5KiB --for 1h")
 		alice.background("perf produce --topic orders --client-id cart --duration 10m")
 		bob.background("perf produce --topic orders --client-id loader --duration 10m")
 
-		awaitText(t, func() string { return bob.must("tenant describe") }, `^loader +bob .*throttled`)
+		awaitText(t, func() string { return bob.must("tenant describe") }, `^loader +bob .*throttled`, `5.0 KiB/s \(user\), until 2`)
 		awaitText(t, func() string { return alice.must("tenant describe") },
-			`^user alice, in no tenant, on 1 broker$`,
+			`^user alice, on 1 broker$`,
 			`^a produce quota of 1.0 KiB/s \(user\) +enforce$`, `^a pool's fetch limit of 7.0 MiB/s +observe$`,
 			`^cart +alice .* throttled \S+ by a produce quota of 1.0 KiB/s`)
 		for _, command := range []string{"tenant describe", "tenant describe -o json"} {
 			alice.wantWithout(command, "bob", "loader", "5.0 KiB", ":5120,", "shop", "secret-pool", "admin")
 		}
-		b.want("tenant describe", "user admin, in no tenant", "name one of kaasd tenant list")
+		b.want("tenant describe", "user admin, on", "name one of kaasd tenant list")
 	}
 }
 
@@ -78,7 +78,7 @@ func TestSlowSyncsAreExplained(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const load, remedy = "perf produce --topic orders --client-id cart --batch-size 2KiB --rate 10MiB", "batch more, or send without waiting"
+			const load, remedy = "perf produce --topic orders --client-id cart --batch-size 2KiB --rate 10MiB", "send without waiting, or several"
 			b := start(t)
 			alice := b.addProducer("alice")
 			alice.background(load + " --duration 10m")

@@ -23,13 +23,13 @@ type baseQuotas struct {
 	policy map[kafka.Entity]model.Limits
 	count  int // distinct entities with an enforced quota
 
-	hasObserved    bool
+	observedCount  int // entities; one that both files observe counts twice
 	observesPrefix bool
 	longestBurst   time.Duration // of an enforced quota; 0 if all have the model's
 }
 
 func newBaseQuotas(users map[string]model.Limits, userRates map[string]*policy.Budget, file policy.BaseQuotas) baseQuotas {
-	b := baseQuotas{users: users, userRates: userRates, file: file, count: len(users), hasObserved: len(file.Observed) > 0}
+	b := baseQuotas{users: users, userRates: userRates, file: file, count: len(users), observedCount: len(file.Observed)}
 	b.policy = make(map[kafka.Entity]model.Limits, len(file.Quotas))
 	for entity, limits := range file.Quotas {
 		b.policy[entity] = maps.Clone(limits)
@@ -41,7 +41,7 @@ func newBaseQuotas(users map[string]model.Limits, userRates map[string]*policy.B
 	}
 	for _, rates := range userRates {
 		if rates.Observe {
-			b.hasObserved = true
+			b.observedCount++
 		} else {
 			b.longestBurst = max(b.longestBurst, rates.Burst)
 		}

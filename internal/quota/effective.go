@@ -114,7 +114,7 @@ func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*poli
 func (e *Enforcer) rebuildBase(next baseQuotas) (changed, hidden int) {
 	last := e.base
 	e.base = next
-	if last.hasObserved || next.hasObserved {
+	if last.observedCount > 0 || next.observedCount > 0 {
 		e.generation.Add(1)
 	}
 	now, differ, found := e.ticksOf(time.Now()), make([]*account, 0, next.count), 0

@@ -44,7 +44,7 @@ type observedLimit struct {
 // enforced quota of higher precedence would hide it. One of the same entity does not, because a lower
 // limit is tried beside today's. The caller holds mu.
 func (e *Enforcer) matchObserved(user, clientID string, k model.Kind) (q observedQuota, found bool) {
-	if !e.base.hasObserved {
+	if e.base.observedCount == 0 {
 		return q, false
 	}
 	var enforced kafka.Entity

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
@@ -84,6 +85,7 @@ func (e *Enforcer) userRate(user string, k model.Kind) (rate report.ReviewedRate
 	}
 	if by := e.matchClient(user, "")[k]; by != nil {
 		rate.Enforced = limit(by.limits[k], by.owner)
+		rate.Enforced.EndsAt = e.endOf(by.owner, k)
 	}
 	if q, found := e.matchObserved(user, "", k); found {
 		rate.Observed = limit(q.rate, q.entity)
@@ -96,11 +98,19 @@ func (e *Enforcer) entityRate(entity kafka.Entity, k model.Kind) (rate report.Re
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	if a := e.accounts.get(entity); a != nil {
-		rate.Enforced.Limit = a.limits[k]
+		rate.Enforced = report.ReviewedLimit{Limit: a.limits[k], EndsAt: e.endOf(entity, k)}
 	}
 	observed, _ := e.base.observed(entity, k)
 	rate.Observed.Limit = observed.rate
 	return rate
+}
+
+// endOf returns the zero time unless the entity's value expires. The caller holds mu.
+func (e *Enforcer) endOf(entity kafka.Entity, k model.Kind) time.Time {
+	if x := e.expiry(entity, &e.model.Keys[k]); x != nil {
+		return x.At
+	}
+	return time.Time{}
 }
 
 func (e *Enforcer) poolOf(user string) string {

@@ -45,6 +45,13 @@ func (e *Enforcer) Count() int {
 	return e.accounts.configured
 }
 
+// CountObserved returns the number of entries with observed quotas in the files.
+func (e *Enforcer) CountObserved() int {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return e.base.observedCount
+}
+
 func (e *Enforcer) status(a *account, now time.Time) report.EntityStatus {
 	s := report.EntityStatus{Entity: report.NameOf(a.owner), Level: e.model.LevelName(a.level), Quotas: map[string]report.QuotaStatus{}}
 	for i := range e.model.Keys {

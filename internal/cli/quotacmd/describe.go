@@ -33,7 +33,7 @@ type brokerQuotas struct {
 func newQuotaDescribe(a *app.App) *cobra.Command {
 	d := &quotaDescribe{App: a}
 	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: app.NoArgs, RunE: d.run}
-	c.Long = "List all quotas, or those of one entity.\n\n" + usageHelp
+	c.Long = "List the enforced quotas, or those of one entity. --usage also has the observed\nones.\n\n" + usageHelp
 	c.Flags().BoolVar(&d.usage, "usage", false, "show each login's quotas beside its peak rates, throttled time and excess")
 	addQuotaFlags(c, &d.target)
 	addEntityFlags(c)
@@ -102,6 +102,7 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	}
 	d.noteOtherQuotas(ctx, t, entity, quotas)
 	noteInactive(d.App, t, quotas)
+	noteObserved(d.App, t)
 	notePolicy(d.App, ctx, t)
 	if user := t.User(); len(entity) == 0 && user != "" {
 		// Otherwise a member of a tenant with limits would only read "no quotas".
@@ -109,6 +110,14 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	}
 	noteTenantLimits(d.App, ctx, t.Cluster, entity)
 	return err
+}
+
+// noteObserved points to the quotas that Kafka's API does not list.
+func noteObserved(a *app.App, t *quotaTarget) {
+	if n := t.status.Counts.ObservedQuotas; n > 0 {
+		a.NoteOnce(fmt.Sprintf("note: this leaves out %s (see kaasd quota describe --usage)",
+			output.Count(n, "observed quota", "observed quotas")))
+	}
 }
 
 // noteOtherQuotas points to the quotas that apply instead of the listed ones, or where they have no limit.

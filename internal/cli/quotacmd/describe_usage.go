@@ -27,16 +27,19 @@ const usageHelp = `With --usage, each login has a row for each of its quotas on 
 what the brokers have measured in up to 31 days. That uses the HTTP endpoint,
 and needs no Kafka login. --user selects one login.
 
-  LIMIT      the quota of its clients that have none for their client ID
+  LIMIT      its quota; a quota for one of its client IDs has another row
   PEAK       its highest one-minute rate
   THROTTLED  how long any limit has throttled it, and how long ago that ended
   EXCESS     the bytes that any limit in observe mode would have delayed
   ACTIVE     when it last produced or fetched
 
-A quota for a client ID or a prefix has its own row, with the traffic of all
-users under that name. The last table sums the limits, beside the peak of all
-clients together. In a cluster, a peak is that of the busiest broker, or with
-quota.scope=cluster the sum of the brokers.`
+The row of a client ID or a prefix has the traffic of all users under that name.
+
+The last table sums the enforced limits, and those that would apply if you
+enforced the observed ones. Compare them with the peak of all clients together,
+and with BROKER TOTAL, which is the policy file's limit for the whole broker.
+In a cluster, a peak is that of the busiest broker, or with quota.scope=cluster
+the sum of the brokers.`
 
 // describeUsage implements quota describe --usage.
 func (d *quotaDescribe) describeUsage(c *cobra.Command, entity clientquota.Entity) error {
@@ -62,6 +65,10 @@ func (d *quotaDescribe) describeUsage(c *cobra.Command, entity clientquota.Entit
 	}
 	d.Note("%s", measuredSince(r.Since, r.MeasuredSeconds))
 	noteCoverage(d.App, r.Incomplete, r.Brokers)
+	var status admin.Status
+	if _, err := h.GetJSON(c.Context(), "/v1/status", &status); err == nil {
+		warnAll(d.App, status.StaleQuotaFiles())
+	}
 	if d.WantsJSON() {
 		return d.PrintJSON(r)
 	}
@@ -142,6 +149,9 @@ func usageRows(r admin.Review) [][]string {
 				excess = bytesize.Approx(rate.ExcessBytes) + ", " + ago(rate.LastExcessAt)
 			}
 			enforced, observed := limitCell(quota, rate.Enforced), limitCell(quota, rate.Observed)
+			if end := rate.Enforced.EndsAt; !end.IsZero() {
+				enforced += ", ends in " + duration.Approx(max(end.Sub(r.AsOf), 0))
+			}
 			switch {
 			case rate.Enforced.Limit > 0 && rate.Observed.Limit > 0:
 				add(pool, name, quota, enforced, policy.ModeEnforce, peak, throttled, "-", active)

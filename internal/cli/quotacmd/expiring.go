@@ -23,9 +23,9 @@ import (
 
 const forHelp = `
 
-With --for, the values end by themselves. They lie over whatever applies, and
-afterwards that applies again, with any edits of the files in between. They are
-stored in both quota models, so they survive a restart and reach all brokers.
+With --for, the values end by themselves. Afterwards the client has the quotas
+that it would have had without them, including later edits of the files. They
+are stored in both quota models, so they survive a restart and reach all brokers.
 Setting one of their keys later replaces its expiring value. Removing the key
 ends that value early, and leaves the one beneath. Only kaasd supports --for.`
 
@@ -67,7 +67,7 @@ func (q *quotaAlter) setExpiring(ctx context.Context, t *quotaTarget, alt client
 	remarks := map[string]string{}
 	for _, c := range alt.Changes {
 		after[c.Key] = *c.New
-		remarks[c.Key] = fmt.Sprintf("for %s, until %s; then %s", duration.Format(q.lifetime), formatEnd(end), beneath(before, c.Key))
+		remarks[c.Key] = fmt.Sprintf("for %s, until %s; then %s", duration.Format(q.lifetime), output.LocalTime(end), beneath(before, c.Key))
 	}
 	outcome := alt.Outcome(before.Effective(), after)
 	if !q.dryRun {
@@ -120,15 +120,13 @@ func beneath(l clientquota.Layers, key string) string {
 	return app.FormatLimit(key, l.Lasting.Get(key), "none")
 }
 
-func formatEnd(end time.Time) string { return end.Local().Format("2006-01-02 15:04:05 MST") }
-
 // printExpiring lists the expiring values below the table of quota describe.
 func printExpiring(a *app.App, all []clientquota.Layers) {
 	rows := [][]string{{"EXPIRING", "QUOTA", "LIMIT", "ENDS", "THEN", "SET BY"}}
 	for _, l := range all {
 		for _, x := range l.Expiring {
 			key, _ := clientquota.Lookup(x.Key)
-			ends := fmt.Sprintf("%s (in %s)", formatEnd(x.End), duration.Approx(max(time.Until(x.End), 0)))
+			ends := fmt.Sprintf("%s (in %s)", output.LocalTime(x.End), duration.Approx(max(time.Until(x.End), 0)))
 			setBy := cmp.Or(x.SetBy, "the operator")
 			rows = append(rows, []string{l.Entity.String(), key.Short, key.Format(x.Value), ends, beneath(l, x.Key), setBy})
 		}

@@ -91,7 +91,7 @@ func printResolution(a *app.App, r admin.Resolution) {
 			limit += fmt.Sprintf(", burst %gs", q.BurstSeconds)
 		}
 		if q.Expiry != nil {
-			limit += " until " + formatEnd(q.Expiry.At)
+			limit += " until " + output.LocalTime(q.Expiry.At)
 		}
 		if q.Limit != nil && !q.Enforced {
 			limit += " (stored, not enforced)"

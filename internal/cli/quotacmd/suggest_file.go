@@ -117,8 +117,8 @@ func (s *fileSuggestion) printNotes(a *app.App) {
 			throttled = append(throttled, q.User)
 		}
 	}
-	note("throttled while measured, so the demand may be higher", throttled)
-	note("skipped, with a quota already", s.HaveQuotas)
+	note("throttled while measured, so the peak may not show the real demand", throttled)
+	note("skipped, with a quota already (to change one, run kaasd user set NAME produce=RATE)", s.HaveQuotas)
 	note("skipped, without traffic", s.NoTraffic)
 	note("skipped, without an entry in the file (without --file, they get quotas for the policy file)", s.NotInFile)
 	if len(s.Added) > 0 {

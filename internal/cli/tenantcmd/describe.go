@@ -73,6 +73,9 @@ func describe(a *app.App, ctx context.Context, cluster *client.Cluster, args []s
 	warnAboutTenantFile(a, ctx, cluster, args...)
 	t, err := selectTenant(ctx, cluster, tenants, args)
 	switch {
+	case err != nil && len(args) > 0:
+		a.Note("note: for a user, kaasd quota top shows what slows it")
+		return err
 	case err != nil:
 		return err
 	case t != nil:

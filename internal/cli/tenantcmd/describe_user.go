@@ -21,9 +21,9 @@ func describeUser(a *app.App, ctx context.Context, cluster *client.Cluster) erro
 	if a.WantsJSON() {
 		return a.PrintJSON(map[string]any{"user": s.User, "status": s})
 	}
-	a.PrintLine("user %s, in no tenant, on %s", s.User, output.Count(len(s.Brokers), "broker", "brokers"))
+	a.PrintLine("user %s, on %s", s.User, output.Count(len(s.Brokers), "broker", "brokers"))
 	if len(s.Limits) == 0 {
-		a.PrintLine("no quota or pool limits its byte rates")
+		a.PrintLine("nothing limits its byte rates")
 	}
 	printTables(a, userLimitRows(s.Limits), tenantLimitRows(&stored.Tenant{}, s), tenantApplicationRows(s))
 	if s.OmittedApplications > 0 {
@@ -39,6 +39,9 @@ func userLimitRows(limits []stored.LimitStatus) [][]string {
 		text, mode, clientID := app.DescribeThrottle(l.ThrottledBy), "enforce", "-"
 		if l.PerBroker {
 			text += " per broker"
+		}
+		if !l.EndsAt.IsZero() {
+			text += ", until " + output.LocalTime(l.EndsAt)
 		}
 		if l.Observed {
 			mode = "observe"

@@ -69,7 +69,7 @@ func noteFlushConfigs(a *app.App, ctx context.Context, cluster *client.Cluster, 
 	keys := slices.DeleteFunc([]string{"flush.messages", "flush.ms"}, func(key string) bool { return configs[key] == nil })
 	if len(keys) > 0 && tenantadmin.PeekOwnStatus(ctx, cluster).SyncsAlways {
 		a.Note("note: setting %s does not make a topic faster: with log.flush=always, the broker syncs every write "+
-			"before it acknowledges it (let producers batch more, or send without waiting)", strings.Join(keys, " and "))
+			"before it acknowledges it (let producers send without waiting, or several records at once)", strings.Join(keys, " and "))
 	}
 }
 

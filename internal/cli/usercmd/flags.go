@@ -153,8 +153,8 @@ func readModeFlags(c *cobra.Command, change *credstore.Change) error {
 // userEditHelp ends the help of user add and user set.
 const userEditHelp = `
 
-With --mode observe, the produce and fetch quotas throttle nothing and hide no
-other quota. kaasd quota describe --usage shows what they would have delayed.
+With --mode observe, the produce and fetch quotas throttle nothing, and any
+default still applies. kaasd quota describe --usage shows their excess.
 --mode and --burst stay until you change them, or remove both quotas.
 
 Passwords are stored as SCRAM keys with 8,192 iterations. To keep the output of

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/app"
@@ -17,6 +18,7 @@ import (
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
+	"kaasd/internal/input/duration"
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
@@ -102,6 +104,9 @@ func noteObserved(a *app.App, path, name string, change credstore.Change) (enfor
 	if isObserved && changesRate && change.Observe == nil {
 		a.Note("note: the produce and fetch quotas of %s are only observed (to enforce them, add --mode enforce)", name)
 	}
+	if change.Observe != nil && !isObserved && u.Rates != nil && u.Rates.Burst > time.Second {
+		a.Note("note: %s may first use up a burst of %s of its rate, so throttling can begin later", name, duration.Format(u.Rates.Burst))
+	}
 	return enforced
 }
 
@@ -113,6 +118,17 @@ func noteOverride(a *app.App, ctx context.Context, h *client.HTTP, user string, 
 	var resolution admin.Resolution
 	if _, err := h.GetJSON(ctx, app.ResolvePath+"?user="+url.QueryEscape(user), &resolution); err != nil {
 		return
+	}
+	for i, r := range resolution.Quotas {
+		if r.Expiry == nil || r.Limit == nil {
+			continue
+		}
+		key, _ := clientquota.Lookup(r.Quota)
+		if _, isChanged := changed[key.Name]; isChanged {
+			a.Note("note: until %s, %s has %s %s from kaasd quota set --for",
+				output.LocalTime(r.Expiry.At), user, key.Short, key.Format(*r.Limit))
+		}
+		resolution.Quotas[i].Limit = nil // only an override beneath it lasts, or hides other keys
 	}
 	isOverridden := func(r report.Resolution) bool {
 		_, found := r.UserOverride()

@@ -38,6 +38,8 @@ type ReviewedRate struct {
 type ReviewedLimit struct {
 	Limit float64 `json:"limit"`
 	Level string  `json:"level,omitempty"` // if it is set on another entity, such as a default
+
+	EndsAt time.Time `json:"ends_at,omitzero"` // if it ends by itself
 }
 
 // ReviewedTotal sums one direction of a Review.

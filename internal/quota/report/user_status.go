@@ -27,6 +27,9 @@ func (r TenantReports) UserStatus(user string, limits []AppliedLimit) stored.Sta
 			Observed:    l.Mode == policy.ModeObserve,
 			PerBroker:   r.Clustered && (!r.ClusterWide || l.Scope == ScopeBroker),
 		}
+		if l.Expiry != nil {
+			limit.EndsAt = l.Expiry.At
+		}
 		switch e := l.Entity; {
 		case l.Scope == ScopePool:
 			limit.Scope = stored.ScopePool

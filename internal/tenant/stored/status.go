@@ -160,6 +160,8 @@ type LimitStatus struct {
 	ClientID  string `json:"client_id,omitempty"` // or a prefix with "*", if a quota is only for that
 	Observed  bool   `json:"observed,omitempty"`
 	PerBroker bool   `json:"per_broker,omitempty"`
+
+	EndsAt time.Time `json:"ends_at,omitzero"` // of an override that ends by itself
 }
 
 // Encode returns s as JSON that fits into a Kafka string. It shortens long names, and omits

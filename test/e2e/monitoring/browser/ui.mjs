@@ -228,7 +228,7 @@ export async function fillingDisk(page) {
 /** @param {import("playwright-core").Page} page */
 export async function waitingClient(page) {
   await showsWait(page, { for: "disk", share: 0.8 }, "disk", "broker's disk. A higher quota");
-  await showsWait(page, { for: "sync", share: 0.8 }, "sync", "sync of its writes.* Batch more, or send without waiting");
+  await showsWait(page, { for: "sync", share: 0.8 }, "sync", "sync of its writes.* Send without waiting, or several");
   const limited = { for: "cpu", share: 0.8, cpu_limit_cores: 0.5 };
   await showsWait(page, limited, "cpu limit", "broker's CPU, because the container has reached its CPU limit of 0.5 cores");
 }
