@@ -19,7 +19,7 @@ var wordBudgets = map[string]int{
 	"docs/internals/architecture.md":  1500,
 	"docs/kubernetes.md":              1700,
 	"docs/migration.md":               1100,
-	"docs/monitoring.md":              1850,
+	"docs/monitoring.md":              1200,
 	"docs/performance.md":             1500,
 	"docs/policy.md":                  1300,
 	"docs/proxies.md":                 600,
