@@ -8,6 +8,7 @@
 # An interrupted sync leaves a mix of two backups. So the script alternates between the directories
 # 0 and 1, and the file "latest" names the complete one. rclone uploads each changed file in full.
 # It does not encrypt the secrets in the backup, so restrict the bucket.
+# If the working directory has a kaasd.yaml, set KAASD_CONFIG to that file.
 set -eu
 case $#:${1:-} in
 2:init)

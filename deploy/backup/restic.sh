@@ -13,6 +13,7 @@
 # - Snapshots of a machine that you have replaced stay until you run "restic forget --prune" with their IDs.
 # - On an append-only store the prune always fails with a warning, so prune from a machine that may delete.
 # - If a restore reports a lock, "restic unlock" removes it once it is 30 minutes old.
+# - If the working directory has a kaasd.yaml, set KAASD_CONFIG to that file.
 set -eu
 copy=$KAASD_DATA_DIR/.linked
 rm -rf "$copy" # a killed run leaves it behind

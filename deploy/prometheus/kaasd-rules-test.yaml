@@ -65,7 +65,9 @@ tests:
           - exp_labels: {severity: info, instance: a, quota: produce, user: crm, client_id: web}
             exp_annotations:
               summary: client web of user crm uses 95% of its produce quota
-              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              description: >-
+                Over 90% of a limit has been in use for 15 minutes. Before the load grows, raise a quota with `kaasd quota set`, a
+                tenant's limit with `kaasd tenant set`, and any other in the policy file.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: KaasdClientDenied
     interval: 1m
@@ -117,7 +119,9 @@ tests:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: request, client_id: loadgen}
             exp_annotations:
               summary: client loadgen uses 96% of its request quota
-              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              description: >-
+                Over 90% of a limit has been in use for 15 minutes. Before the load grows, raise a quota with `kaasd quota set`, a
+                tenant's limit with `kaasd tenant set`, and any other in the policy file.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: each kind of shared limit near its end, but not one that is observed or throttles
     interval: 1m
@@ -148,7 +152,7 @@ tests:
           - exp_labels: {severity: info, instance: a, scope: pool, name: etl, direction: produce}
             exp_annotations:
               summary: tenant etl uses 94% of its produce limit
-              description: &nearLimit Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              description: &nearLimit Over 90% of a limit has been in use for 15 minutes. Before the load grows, raise a quota with `kaasd quota set`, a tenant's limit with `kaasd tenant set`, and any other in the policy file.
               runbook: docs/alerts.md#kaasdquotanearlimit
           - exp_labels: {severity: info, instance: a, scope: pool, name: etl, direction: request}
             exp_annotations:
@@ -204,7 +208,9 @@ tests:
           - exp_labels: {severity: info, quota: produce, user: alice}
             exp_annotations:
               summary: user alice uses 94% of its produce quota
-              description: Over 90% of a quota or a shared limit has been in use for 15 minutes. Raise it before the load grows.
+              description: >-
+                Over 90% of a limit has been in use for 15 minutes. Before the load grows, raise a quota with `kaasd quota set`, a
+                tenant's limit with `kaasd tenant set`, and any other in the policy file.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: credentials that do not apply
     interval: 1m
@@ -780,8 +786,9 @@ tests:
             exp_annotations:
               summary: tenant p holds over 80% of its limit on groups
               description: >-
-                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
-                or raise the limit with `kaasd tenant set`.
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not
+                use, or raise the limit with `kaasd tenant set`. If `kaasd quota top` shows a fair limit instead, enlarge the disk
+                or `memory.limit`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantNearLimit at a fair limit, once, and not for what is evicted
     interval: 1m
@@ -806,22 +813,25 @@ tests:
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on storage
               description: >-
-                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
-                or raise the limit with `kaasd tenant set`.
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not
+                use, or raise the limit with `kaasd tenant set`. If `kaasd quota top` shows a fair limit instead, enlarge the disk
+                or `memory.limit`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, user: u, resource: offsets}
             exp_annotations:
               summary: tenant u holds over 80% of its limit on offsets
               description: >-
-                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
-                or raise the limit with `kaasd tenant set`.
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not
+                use, or raise the limit with `kaasd tenant set`. If `kaasd quota top` shows a fair limit instead, enlarge the disk
+                or `memory.limit`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
           - exp_labels: {severity: warning, instance: a, pool: shop, resource: connections}
             exp_annotations:
               summary: tenant shop holds over 80% of its limit on connections
               description: >-
-                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not use,
-                or raise the limit with `kaasd tenant set`.
+                A tenant holds over 80% of a limit. At 100%, its requests are rejected. Ask the team to delete what it does not
+                use, or raise the limit with `kaasd tenant set`. If `kaasd quota top` shows a fair limit instead, enlarge the disk
+                or `memory.limit`.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdBudgetFilling
     interval: 1m
