@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// Prometheus and its relatives send scraperHeader. Whoever reads /metrics only once needs the counts at once.
+	// Prometheus and its relatives send scraperHeader. A person who reads /metrics only once needs the counts at once.
 	scraperHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 	// After maxScrapeGap, a new series may hold the counts of a long time, which would look like one burst if it
 	// began at 0. The longest usual scrape interval is two minutes.
@@ -46,7 +46,7 @@ func (s *scrapers) gather(g prometheus.Gatherer, r *http.Request) ([]*dto.Metric
 	return registry.GatherAfter(last)
 }
 
-// lastScrape returns the zero time if host has not scraped lately, and false if there is no room for it.
+// lastScrape returns the zero time if host has not scraped lately, and false if the table of scrapers is full.
 func (s *scrapers) lastScrape(host string) (last time.Time, tracked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

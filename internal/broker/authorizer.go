@@ -57,7 +57,7 @@ func checkTenantsAuthorizer(cfg *Config, image *metadata.Image) error {
 }
 
 // checkAuthorizerBeforeStart is checkAuthorizer for a single node's data directory, which it does not change. The
-// operator can thus go back to the previous release. What it cannot read is left to the check after the recovery.
+// operator can thus undo an upgrade. What it cannot read is left to the check after the recovery.
 func checkAuthorizerBeforeStart(cfg *Config) (refusal error) {
 	if cfg.Access.Enabled || cfg.Cluster.Enabled() || cfg.DataDir == config.InMemory {
 		return nil
@@ -109,8 +109,8 @@ func (b *Broker) watchAuthorizer(ctx context.Context) error {
 // It does not repeat its last warning.
 func (b *Broker) warnAboutAdministrators(file *credstore.Snapshot) {
 	warning := b.cfg.NoAdministrator(file, b.metadata.Image())
-	stranger := auth.Caller{Principal: kafka.User(""), LoggedIn: true}
-	if b.cfg.Access.AllowEveryoneIfNoACL && b.cfg.HasLogins() && b.handlers.Authorizer.Authorize(stranger, kafka.OpAlterConfigs, kafka.Cluster) {
+	anyUser := auth.Caller{Principal: kafka.User(""), LoggedIn: true}
+	if b.cfg.Access.AllowEveryoneIfNoACL && b.cfg.HasLogins() && b.handlers.Authorizer.Authorize(anyUser, kafka.OpAlterConfigs, kafka.Cluster) {
 		warning = "allow.everyone.if.no.acl.found: every login can change quotas, users and ACLs " +
 			`(give the cluster its rules, as in step 1 of "Name the authorizer" in docs/security.md)`
 	}

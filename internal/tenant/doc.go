@@ -20,7 +20,7 @@
 //  3. Unfair: the tenant would leave less of the Budget free than limit.FairReserve. This
 //     rule is off for a lone tenant, so a single-tenant broker keeps its full capacity.
 //     For Storage, it is off until another tenant holds some, and a large tenant keeps
-//     the room that it regularly uses; see kept.go.
+//     the space that it regularly uses; see kept.go.
 //
 // Unowned and exempt state is counted, and only a full budget rejects it. Unowned state is
 // not a second tenant, so an upgrade does not turn rule 3 on.

@@ -70,7 +70,7 @@ func (l *Ledger) UpdateKeptLimits(now time.Time) {
 		}
 		peak := k.notePeak(used, now)
 		// The margin shrinks with the tenant, or fifty small ones would keep the whole disk. If something else fills the
-		// disk, the limits shrink too, and leave some room for small tenants.
+		// disk, the limits shrink too, and leave some space for small tenants.
 		k.limit = min(max(k.limit, limit.FairMax(left)), peak+min(size/50, peak/10), left-small)
 		if pool := k.account.pool.Load(); pool.applies(Storage) && !pool.Observe {
 			k.limit = min(k.limit, pool.Limits[Storage])
@@ -81,7 +81,7 @@ func (l *Ledger) UpdateKeptLimits(now time.Time) {
 }
 
 // notePeak records what the tenant holds, and returns its peak of the last day. Topics that were deleted, or have moved
-// to another tenant, no longer count, so that deleting a runaway topic frees its room at once.
+// to another tenant, no longer count, so that deleting a runaway topic frees its space at once.
 func (k *keeper) notePeak(used int64, now time.Time) int64 {
 	departed := k.account.departedStorage.Swap(0)
 	for i := range k.peaks {

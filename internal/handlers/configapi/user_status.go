@@ -25,7 +25,7 @@ func asksForUserStatus(c *request.Call, resources []message.DescribeConfigsResou
 }
 
 // userStatusEntries returns the caller's own status. A login needs no permission, unless a DENY rule covers it.
-// Clients without a login do need one, because they are strangers to each other.
+// Clients without a login do need one, because unrelated clients share that name.
 func userStatusEntries(c *request.Call, r configResource, _ []string) ([]metadata.Entry, error) {
 	client := c.TenantClient()
 	isOperator := c.IsAuthorized(kafka.OpDescribeConfigs, kafka.Cluster)

@@ -32,7 +32,8 @@ func JoinGroup(c *request.Call, req *message.JoinGroupRequest) (*message.JoinGro
 	}
 	req.Protocols = nil // points into the frame
 	c.Request.DropFrame()
-	result, err := awaitRebalance(c, req.GroupID, req.MemberID, c.Broker.Groups.For(req.GroupID).Join(c.Now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
+	joined := c.Broker.Groups.For(req.GroupID).Join(c.Now, req.GroupID, join)
+	result, err := awaitRebalance(c, req.GroupID, req.MemberID, joined, classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
 	if err != nil {
 		return nil, err
 	}

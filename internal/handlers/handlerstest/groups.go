@@ -42,7 +42,8 @@ func (p *Peer) ConsumerHeartbeat(epoch int32, names []string, regex *string) (re
 // JoinStreams joins with a topology that reads "t".
 func (p *Peer) JoinStreams(changelogs ...message.StreamsTopicInfo) (resp message.StreamsGroupHeartbeatResponse) {
 	none := []message.StreamsTasks{}
-	p.Get(kafka.KeyStreamsGroupHeartbeat, 1, &message.StreamsGroupHeartbeatRequest{GroupID: "app", MemberID: "m", ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+	p.Get(kafka.KeyStreamsGroupHeartbeat, 1, &message.StreamsGroupHeartbeatRequest{GroupID: "app", MemberID: "m",
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
 		Topology: &message.StreamsTopology{Subtopologies: []message.StreamsSubtopology{{SourceTopics: []string{"t"}, StateChangelogTopics: changelogs}}}}, &resp)
 	return resp
 }

@@ -47,7 +47,9 @@ func quorum(c *request.Call, topic string, index int32) message.DescribeQuorumRe
 		end = -1 // it counts the changes of all tenants
 	}
 	controller := c.Broker.Cluster.Controller()
-	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(advertisedController(c)), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
+	voter := message.DescribeQuorumResponseReplica{
+		ReplicaID: int32(advertisedController(c)), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now,
+	}
 	return message.DescribeQuorumResponsePartition{
 		PartitionIndex: index, ErrorMessage: new(string), LeaderID: voter.ReplicaID, LeaderEpoch: controller.LeaderEpoch, HighWatermark: end,
 		CurrentVoters: []message.DescribeQuorumResponseReplica{voter}, Observers: []message.DescribeQuorumResponseReplica{},
