@@ -49,7 +49,8 @@ type Collector struct {
 	mu           sync.Mutex
 	users, pools seriesBudget
 	tenants      map[*account]*tenantSeries
-	poolsShown   map[string]bool // at the last scrape; nil if pools have no limit
+	alwaysShown  map[*account]time.Time // the other accounts, which can be many, and when each first had series
+	poolsShown   map[string]bool        // at the last scrape; nil if pools have no limit
 	shown        []AdminBudget
 }
 
@@ -141,19 +142,21 @@ type row struct {
 func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*row {
 	rows := map[[2]string]*row{}
 	tenants := map[*account]*tenantSeries{}
+	alwaysShown := map[*account]time.Time{}
 	var users, pools []*tenantSeries
 	for _, a := range c.ledger.liveAccounts() {
 		s := c.ledger.status(a)
 		isPool := s.Name.Pool != ""
+		if s.Name.IsZero() || isPool && c.pools.max < 0 {
+			alwaysShown[a] = cmp.Or(c.alwaysShown[a], now)
+			addRow(rows, s, alwaysShown[a])
+			continue
+		}
 		t := c.tenants[a]
 		if t == nil {
 			t = new(tenantSeries)
 		}
 		tenants[a] = t
-		if s.Name.IsZero() || isPool && c.pools.max < 0 {
-			t.addRow(rows, s, now)
-			continue
-		}
 		t.observe(s, totals, now)
 		if isPool {
 			pools = append(pools, t)
@@ -162,6 +165,7 @@ func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*row {
 		}
 	}
 	c.tenants = tenants
+	c.alwaysShown = alwaysShown
 	c.users.assign(rows, users, [2]string{"", kafka.OtherLabel}, now)
 	if c.pools.max >= 0 {
 		c.pools.assign(rows, pools, [2]string{kafka.OtherLabel, ""}, now)
@@ -188,7 +192,8 @@ func (b *seriesBudget) assign(rows map[[2]string]*row, tenants []*tenantSeries, 
 		t.hasSeries = true
 		t.counter.Update(t.status.Counters, true, &b.other)
 		t.status.Counters = t.counter.Own
-		t.addRow(rows, t.status, now)
+		t.since = cmp.Or(t.since, now)
+		addRow(rows, t.status, t.since)
 	}
 	other.Counters = b.other
 	if other != (Status{}) {
@@ -223,11 +228,7 @@ func (t *tenantSeries) rank(now time.Time) float64 {
 	return rank
 }
 
-func (t *tenantSeries) addRow(rows map[[2]string]*row, s Status, now time.Time) {
-	if t.since.IsZero() {
-		t.since = now
-	}
-	since := t.since
+func addRow(rows map[[2]string]*row, s Status, since time.Time) {
 	pool, user := s.Name.Labels()
 	labels := [2]string{pool, user}
 	if same := rows[labels]; same != nil {

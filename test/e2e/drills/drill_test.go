@@ -107,16 +107,20 @@ func (d *drill) wantOnly(alerts ...string) {
 	}
 }
 
-var namedLabel = regexp.MustCompile(`{{ \$labels\.(\w+) }}`)
+var (
+	namedLabel  = regexp.MustCompile(`{{ \$labels\.(\w+) }}`)
+	conditional = regexp.MustCompile(`(?s){{ if .*{{ end }}`)
+)
 
 // firing returns the selector of an alert, which may have label matchers. It also requires the labels
-// that the alert's texts name.
+// that the alert's texts name, except under a condition.
 func (d *drill) firing(alert string) string {
 	name, own, _ := strings.Cut(strings.TrimSuffix(alert, "}"), "{")
 	matchers := fmt.Sprintf(`alertname=%q,alertstate="firing",namespace="prod"`, name)
 	for _, r := range d.rules.rules() {
 		if r.Alert == name {
-			for _, match := range namedLabel.FindAllStringSubmatch(r.Annotations["summary"]+r.Annotations["description"], -1) {
+			texts := conditional.ReplaceAllString(r.Annotations["summary"], "") + r.Annotations["description"]
+			for _, match := range namedLabel.FindAllStringSubmatch(texts, -1) {
 				matchers += "," + match[1] + `!=""`
 			}
 		}
