@@ -227,8 +227,11 @@ func (t *target) createTopic(b *testing.B) {
 	t.topic = fmt.Sprint("bench-", time.Now().UnixNano())
 	_, err := t.admin.CreateTopic(b.Context(), t.workload.partitions, 1, nil, t.topic)
 	check(b, err)
-	if t.name == "kafka" { // creates the logs after it responds
+	switch t.name {
+	case "kafka": // creates the logs after it responds
 		t.waitForLogs(b, int(t.workload.partitions))
+	case "floor": // has none
+		return
 	}
 	client, err := t.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(harness.Timeout))
 	check(b, err)

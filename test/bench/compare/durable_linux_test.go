@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -30,13 +31,10 @@ const (
 	fastDisk  = "fast"
 	cloudDisk = "cloud"
 
-	syncingKafka    = "kafka-sync"
-	syncingBaseline = "baseline-always"
+	floor        = "floor"
+	syncingKafka = "kafka-sync"
 
-	// releaseWithoutWAL is syncingBaseline, which the goals compare with.
-	releaseWithoutWAL = "0.12.0"
-
-	durableBrokers = "kaasd,kafka," + syncingKafka + "," + syncingBaseline + ",baseline"
+	durableBrokers = "kaasd," + floor + ",kafka," + syncingKafka + ",baseline"
 
 	oneRecord = record.HeaderSize + recordBytes + 10 // a batch size for newBatch
 )
@@ -63,10 +61,10 @@ var durableLoads = []workload{
 // 256 MiB of writes, which a broker without syncs fills in each round. -brokers selects from:
 //
 //	kaasd              this build with its defaults
+//	floor              test/bench/floor, the least that a durable broker can do
 //	kafka              never syncs
 //	kafka-sync         syncs each request
 //	baseline           the binary of -baseline, or else the newest release, with its defaults
-//	baseline-always    0.12.0 with log.flush=always, which syncs each partition by itself
 //	NAME=PATH [FLAGS]  any kaasd binary, with further flags of "kaasd start"
 func BenchmarkDurable(b *testing.B) {
 	if flag.NArg() > 0 {
@@ -119,12 +117,26 @@ func (e *environment) contender(b *testing.B, entry string) contender {
 			return contender{name: name, binary: *baseline}
 		}
 		return contender{name: name, binary: harness.Release(b, harness.Releases[harness.NewestRelease])}
-	case syncingBaseline:
-		binary := harness.Release(b, harness.Releases[releaseWithoutWAL])
-		return contender{name: name, binary: binary, settings: []string{"--log-flush", "always"}}
+	case floor:
+		binary := filepath.Join(b.TempDir(), floor)
+		harness.Run(b, exec.Command("go", "build", "-o", binary, "kaasd/test/bench/floor"))
+		return contender{name: name, binary: binary}
 	}
 	b.Fatalf("unknown broker %q (use %s or NAME=PATH)", entry, durableBrokers)
 	return contender{}
+}
+
+// start starts a contender other than Kafka.
+func (c contender) start(b *testing.B, dataDir string) *broker {
+	if c.name != floor {
+		return startWithDefaults(b, c.name, c.binary, dataDir, c.settings)
+	}
+	address := harness.FreeAddress()
+	process, err := harness.Start(harness.Command(c.binary, "-listen", address, "-dir", dataDir))
+	check(b, err)
+	b.Cleanup(process.Kill)
+	check(b, process.WaitUntil(func() bool { return harness.IsListening(address) }))
+	return &broker{Process: process, name: c.name, address: address, dataDir: dataDir}
 }
 
 // durableDisk holds the data of all brokers.
@@ -192,7 +204,7 @@ func (d *durableDisk) compare(b *testing.B, contenders []contender, w workload) 
 func (d *durableDisk) withTopic(b *testing.B, c contender, w workload, run func(*target) (sample, error)) (sample, error) {
 	t := &target{broker: d.kafkas[c.name], workload: w}
 	if t.broker == nil {
-		t.broker = startWithDefaults(b, c.name, c.binary, filepath.Join(d.dir, "kaasd"), c.settings)
+		t.broker = c.start(b, filepath.Join(d.dir, "kaasd"))
 		t.connect(b, kgo.SeedBrokers(t.address))
 		defer func() {
 			t.admin.Close()

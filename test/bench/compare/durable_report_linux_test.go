@@ -13,27 +13,13 @@ import (
 	"kaasd/test/harness"
 )
 
-// goal is the least ratio of throughput to another broker.
-type goal struct {
-	broker string
-	ratio  float64
-}
+// goals are the least shares of the floor's throughput, by disk and load. The floor writes each byte once. kaasd
+// writes small batches twice, so a disk's bandwidth bounds "keyed" to half of it.
+var goals = map[[2]string]float64{
+	{fastDisk, "one"}: 0.85, {fastDisk, "services"}: 0.75, {fastDisk, "keyed"}: 0.40,
+	{fastDisk, "16k"}: 0.65, {fastDisk, "1m"}: 0.85, {fastDisk, "crowd"}: 0.75,
 
-// goals are by disk and load. They take a baseline without a write-ahead log.
-var goals = map[[2]string]goal{
-	{fastDisk, "one"}:      {syncingBaseline, 2},
-	{fastDisk, "services"}: {"kafka", 1},
-	{fastDisk, "keyed"}:    {"kafka", 1},
-	{fastDisk, "16k"}:      {"kafka", 1},
-	{fastDisk, "1m"}:       {"kafka", 0.9},
-	{fastDisk, "crowd"}:    {"kafka", 1},
-
-	{cloudDisk, "one"}:      {syncingBaseline, 2},
-	{cloudDisk, "services"}: {syncingBaseline, 12},
-	{cloudDisk, "keyed"}:    {syncingBaseline, 3},
-	{cloudDisk, "wide"}:     {syncingBaseline, 3},
-	{cloudDisk, "16k"}:      {syncingBaseline, 2.3},
-	{cloudDisk, "1m"}:       {syncingBaseline, 0.95},
+	{cloudDisk, "one"}: 0.95, {cloudDisk, "services"}: 0.60, {cloudDisk, "keyed"}: 0.48, {cloudDisk, "16k"}: 0.62,
 }
 
 // durableReport holds the table rows of BenchmarkDurable so far.
@@ -50,7 +36,7 @@ func (r *durableReport) add(disk string, w workloadResult) {
 			cell(sample.p50Millis), cell(sample.p99Millis), cell(sample.cpuPerGB),
 			cell(sample.writesPerSecond), cell(sample.flushesPerSecond),
 		})
-		if !strings.HasPrefix(br.name, "kafka") && !strings.HasPrefix(br.name, "baseline") {
+		if !strings.HasPrefix(br.name, "kafka") && br.name != "baseline" && br.name != floor {
 			r.addRatios(disk, w, br.name)
 		}
 	}
@@ -58,17 +44,14 @@ func (r *durableReport) add(disk string, w workloadResult) {
 
 func (r *durableReport) addRatios(disk string, w workloadResult, broker string) {
 	throughput := func(other string) float64 { return w.ratio(broker, other, sample.throughput) }
-	p99 := w.ratio(broker, syncingBaseline, sample.p99Millis)
-	var verdicts []string
-	if g := goals[[2]string{disk, w.name}]; throughput(g.broker) > 0 {
-		verdicts = append(verdicts, fmt.Sprintf("%v of %s %s", g.ratio, g.broker, verdict(throughput(g.broker) >= g.ratio)))
-	}
-	if p99 > 0 {
-		verdicts = append(verdicts, "p99 "+verdict(p99 <= 1))
+	p99 := func(other string) float64 { return w.ratio(broker, other, sample.p99Millis) }
+	goal := ""
+	if share, ok := goals[[2]string{disk, w.name}]; ok && throughput(floor) > 0 {
+		goal = fmt.Sprintf("%v of the floor %s", share, verdict(throughput(floor) >= share))
 	}
 	r.ratios = append(r.ratios, []string{
-		disk, w.name, broker, number(throughput("kafka")), number(throughput(syncingKafka)), number(throughput("baseline")),
-		number(throughput(syncingBaseline)), number(p99), strings.Join(verdicts, "; "),
+		disk, w.name, broker, number(throughput(floor)), number(throughput("kafka")), number(throughput(syncingKafka)),
+		number(throughput("baseline")), number(p99(floor)), number(p99("baseline")), goal,
 	})
 }
 
@@ -85,8 +68,8 @@ func (r *durableReport) markdown() string {
 		fmt.Sprintf(" on %d cores (%s), with Apache Kafka %s.\n", runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
 		table(r.figures, "Disk", "Load", "Broker", "MB/s", "Range of MB/s", "p50 ms", "p99 ms", "CPU s/GB", "Writes/s", "Flushes/s") +
 		"\nMedians of the ratios within each round:\n" +
-		table(r.ratios, "Disk", "Load", "Broker", "MB/s to kafka", "to "+syncingKafka, "to baseline", "to "+syncingBaseline,
-			"p99 to "+syncingBaseline, "Goals")
+		table(r.ratios, "Disk", "Load", "Broker", "MB/s to floor", "to kafka", "to "+syncingKafka, "to baseline",
+			"p99 to floor", "to baseline", "Goal")
 }
 
 func (r *durableReport) save(dir string) error {
