@@ -56,8 +56,7 @@ func (d *dataDir) start(options ...func(*broker.Config)) {
 // kill continues with the files that a killed broker would leave.
 func (d *dataDir) kill() {
 	d.t.Helper()
-	killed := filepath.Join(d.t.TempDir(), "data")
-	noErrors(d.t, os.CopyFS(killed, os.DirFS(d.dir)))
+	killed := copyRunning(d.t, d.dir)
 	d.broker.Stop()
 	d.dir = killed
 }
@@ -177,8 +176,9 @@ func TestUnknownLogIsSetAside(t *testing.T) {
 		d.run("cp " + metadataSegment + " earlier")
 		d.newTopic("invoices")
 		appendMany(t, d.rawClient, "invoices", 9, 100)
+		stopped := *d // after a kill, only the write-ahead log of the copy may have the records
 		end(d)
-		records := d.files("invoices-0")[firstSegment]
+		records := stopped.files("invoices-0")[firstSegment]
 		d.run("mv earlier " + metadataSegment + "; rm -f checkpoint; test -e clean || truncate -s 0 invoices-0/*.log")
 		d.start()
 		if got := d.files("invoices-0.*-stray")[firstSegment]; got != records || got == "" {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -37,15 +38,7 @@ func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, re
 		dir := t.TempDir()
 		b := start(t, withDataDir(dir))
 		test(t, b, func() *brokertest.Broker {
-			next := t.TempDir()
-			err := os.CopyFS(next, os.DirFS(dir))
-			for tries := 0; errors.Is(err, fs.ErrNotExist) && tries < 10; tries++ { // the broker has renamed a file
-				next = t.TempDir()
-				err = os.CopyFS(next, os.DirFS(dir))
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			next := copyRunning(t, dir)
 			b.Stop()
 			dir, b = next, start(t, withDataDir(next))
 			return b
@@ -316,4 +309,17 @@ func TestDataDirIsLocked(t *testing.T) {
 		t.Error("a second broker started on the same data directory")
 	}
 	dial(t, b.Plain).versions()
+}
+
+// copyRunning copies the directory of a running broker, as a kill would leave it.
+func copyRunning(t *testing.T, dir string) string {
+	t.Helper()
+	for tries := 0; ; tries++ {
+		copied := filepath.Join(t.TempDir(), "data")
+		err := os.CopyFS(copied, os.DirFS(dir))
+		if !errors.Is(err, fs.ErrNotExist) || tries == 10 { // otherwise the broker has renamed or removed a file
+			noErrors(t, err)
+			return copied
+		}
+	}
 }
