@@ -280,13 +280,16 @@ func TestLogWhoseFilesVanishGoesOffline(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			d := newDataDir(t, frequentCheckpoints)
+			eventually(t, "the file has the records", func() bool {
+				info, err := os.Stat(filepath.Join(d.dir, segment))
+				return err == nil && info.Size() > 0
+			})
 			d.run(command)
-			harness.Eventually(t, func() error {
+			// A request during which the log goes offline would lose its connection.
+			eventually(t, "a log is offline", func() bool { return scrape(t, d.broker).sum("kaasd_storage_offline_logs") > 0 })
+			eventually(t, "records are rejected", func() bool {
 				got, _ := d.produce("orders", batch(100))
-				if got.ErrorCode != kafka.KafkaStorageError || scrape(t, d.broker).sum("kaasd_storage_offline_logs") == 0 {
-					return errors.New("the log is online")
-				}
-				return nil
+				return got.ErrorCode == kafka.KafkaStorageError
 			})
 			if named == metadataSegment && len(d.fetchOne(11, fetchRequest("orders", 0)).Records.Bytes) == 0 {
 				t.Error("the records cannot be saved")
