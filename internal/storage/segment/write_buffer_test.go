@@ -325,6 +325,26 @@ func TestBufferedLogsNeedFewDescriptors(t *testing.T) {
 	}, func(o *Options) { o.MaxOpenSegments, o.OpenSegmentsHardLimit = 16, 64 })
 }
 
+// Linux may report a failed write only to a descriptor that was open at the time.
+func TestFileStaysOpenFromItsBuffersWriteToItsSync(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		r.runBudget()
+		commitAll(r.T, r.logs, "buffered")
+		seg := r.logs[0].last()
+		if !seg.closeIdle() {
+			r.Error("the file cannot be closed, although it has got no write")
+		}
+		time.Sleep(2 * bufferTime)
+		if r.onlyInMemory() > 0 || seg.closeIdle() {
+			r.Errorf("the file lacks %d bytes, or was closed before its sync", r.onlyInMemory())
+		}
+		r.s.releaseWAL()
+		if !seg.closeIdle() {
+			r.Error("the file cannot be closed after its sync")
+		}
+	})
+}
+
 func TestBufferedLogsDoNotHideThoseThatHoldDescriptors(t *testing.T) {
 	withBuffers(t, 300, func(r *bufferRun) {
 		commitAll(r.T, r.logs[:200], "buffered")
