@@ -34,8 +34,6 @@ const (
 	interruptedRecovery
 	reorderedRemovals
 	hangs
-	failedWrites
-	fullWhileRunning
 
 	allFaults = 1<<iota - 1
 )
@@ -129,12 +127,7 @@ func (d *badDisk) produce(s *Store) {
 	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	if d.happens(hangs) && d.rng.IntN(8) == 0 {
-		// A write of a buffer would hang with Log.mu, and virtual time stands still while anything waits for that.
-		resume, err := s.WriteThrough()
-		defer resume()
-		if err == nil {
-			time.AfterFunc(2*waitLimit, d.fs.Hang())
-		}
+		time.AfterFunc(2*waitLimit, d.fs.Hang())
 		defer time.Sleep(2*waitLimit + time.Second)
 	}
 	start := time.Now()
@@ -154,13 +147,10 @@ func (d *badDisk) work(s *Store) {
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
 	var flushFailed atomic.Bool
-	evicts := false
 	if d.happens(failedFlush) {
 		rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
-		skip := rng.IntN(20)
-		evicts = rng.IntN(2) == 0
 		d.fs.FailFlush(vfs.FailedFlush{
-			Skip: skip, Evicts: evicts,
+			Skip: rng.IntN(20), Evicts: rng.IntN(2) == 0,
 			Loses: func(vfs.Block) bool {
 				flushFailed.Store(true)
 				return rng.IntN(4) == 0
@@ -172,15 +162,9 @@ func (d *badDisk) work(s *Store) {
 		d.fs.CutAt(len(d.fs.Calls())+1+d.rng.IntN(250), d.rng.IntN(6000))
 	}
 	for range 16 {
-		d.breakWrites()
 		d.produce(s)
 		synctest.Wait()
-		if ending == 0 {
-			d.checkRunning(s)
-		}
 		switch d.rng.IntN(10) {
-		case 4:
-			time.Sleep(bufferTime)
 		case 0:
 			s.tryCheckpoint()
 		case 1:
@@ -200,46 +184,6 @@ func (d *badDisk) work(s *Store) {
 	d.fs.Cut()
 	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
 	d.unnoted = flushFailed.Load() && p.bootID != ""
-	// This is the second fault of unconfirmedSync: a sync has succeeded before the failed one returned, and the
-	// page cache has dropped its blocks before the repair. The next start must report that.
-	d.destroyed = d.destroyed || evicts && s.lostAcknowledged.Load()
-}
-
-// breakWrites lets the writes of segments fail until its next call, or lets another program fill the volume.
-func (d *badDisk) breakWrites() {
-	d.fs.Fail(nil)
-	if d.happens(failedWrites) && d.rng.IntN(3) == 0 {
-		cause := []error{errInjected, vfs.ErrFull}[d.rng.IntN(2)]
-		d.fs.Fail(func(call string) error {
-			if strings.HasPrefix(call, "write ") && strings.Contains(call, logSuffix) {
-				return cause
-			}
-			return nil
-		})
-	}
-	if d.happens(fullWhileRunning) && d.rng.IntN(8) == 0 {
-		d.fs.Fill()
-	}
-}
-
-// checkRunning reads the acknowledged records from the running store, where some are only in a buffer.
-func (d *badDisk) checkRunning(s *Store) {
-	if d.faults&failedFlush != 0 { // the page cache can lose blocks that the next sync repairs
-		return
-	}
-	for _, m := range d.logs {
-		l := d.open(s, m)
-		if _, err := l.Epochs(); err != nil {
-			continue
-		}
-		start := l.Offsets().Start
-		stored := maps.Collect(valuesAt(d.t, l, start))
-		for offset, value := range m.acked {
-			if offset >= start && stored[offset] != value {
-				d.t.Errorf("the running store lacks offset %d of %v", offset, m.tp)
-			}
-		}
-	}
 }
 
 func (d *badDisk) readFile(name string) []byte {
@@ -442,8 +386,7 @@ func TestBadDiskCostsNoRecord(t *testing.T) {
 	t.Parallel()
 	for name, faults := range map[string]diskFaults{
 		"failed flush": failedFlush, "bad blocks": badBlocksAtCut, "vanishing space": vanishingSpace,
-		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs,
-		"failed writes": failedWrites, "full while running": fullWhileRunning, "all": allFaults,
+		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs, "all": allFaults,
 	} {
 		runs := soak.Runs(uint64(20), 1000)
 		if faults == allFaults {

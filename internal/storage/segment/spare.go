@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"path"
-	"sync/atomic"
 	"time"
 
 	"kaasd/internal/storage/vfs"
@@ -21,20 +20,18 @@ const (
 	spareMarginPart = 8
 )
 
-// spare holds the disk space that a replay of the WAL needs, which includes the committed batches of the write
-// buffers. A power failure takes the unsynced blocks of the segments, and another program can fill the volume before
-// the next start. It is safe for concurrent use.
+// spare holds the disk space that a replay of the WAL needs. A power failure takes the unsynced blocks of the
+// segments, and another program can fill the volume before the next start. It is safe for concurrent use.
 //
 // That program may still be writing, and takes whatever is freed. So the file gives up space only when the
 // store needs it, and never all of it for long.
 //
 // The file has blocks but no size, so a copy of the data directory does not grow by it.
 type spare struct {
-	store       *Store
-	unsupported atomic.Bool // the file system cannot hold space
-	mu          orderedMutex
-	limit       int64 // bytes; 0 without a WAL
-	size        int64 // bytes that this process knows to be held durably
+	store *Store
+	mu    orderedMutex
+	limit int64 // bytes; 0 without a WAL
+	size  int64 // bytes that this process knows to be held durably
 }
 
 func (s *spare) name() string { return path.Join(walDir(s.store.o.Dir), spareFile) }
@@ -64,7 +61,6 @@ func (s *spare) hold(bytes int64) error {
 	if errors.Is(err, errors.ErrUnsupported) {
 		s.store.log.Info("the file system cannot hold space for a recovery, so a start after a power failure needs free space")
 		s.size, err = math.MaxInt64, nil
-		s.unsupported.Store(true)
 	}
 	return err
 }
@@ -106,40 +102,25 @@ func (s *spare) freeForReplay() {
 	}
 }
 
-// takeBack holds up to size bytes of what remove has freed. A file of an earlier run may have had fewer, and the
-// writes of other buffers may have taken some. It gives way in small steps, because the remaining buffers need
-// the rest. The caller holds mu.
+// takeBack holds up to size bytes of what remove has freed. A file of an earlier run may have had fewer. The
+// caller holds mu.
 func (s *spare) takeBack(size int64) {
 	for size >= vfs.BlockSize && errors.Is(s.allocate(size), vfs.ErrFull) {
-		size -= max(size/16, vfs.BlockSize)
+		size /= 2
 	}
 }
 
-// lend repeats a write of the metadata for which the disk has no space, with that of the file. It then takes back half
-// a step for the next such write, or what the write buffers need if that is more.
+// lend repeats a write for which the disk has no space, with that of the file. It then takes half of it back for
+// the next such write.
 func (s *spare) lend(write func() error) error {
-	return s.repeatWithSpace(write, func() int64 {
-		margin := s.step() / spareMarginPart
-		return max(min(cmp.Or(s.size, margin), s.step())/2, min(s.store.writeBuffers.diskBytes(), s.size-margin/2))
-	})
-}
-
-// lendToBuffer is lend for a write buffer, and gives up only that many bytes. The file holds them since the
-// buffer's batches were committed, because their replay needs them too.
-func (s *spare) lendToBuffer(bytes int64, write func() error) error {
-	return s.repeatWithSpace(write, func() int64 { return s.size - bytes - 2*vfs.BlockSize })
-}
-
-// repeatWithSpace calls keep, with mu, for the bytes to hold afterwards.
-func (s *spare) repeatWithSpace(write func() error, keep func() int64) error {
 	err := write()
 	if !errors.Is(err, vfs.ErrFull) {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rest := keep()
-	if rest < 0 || !s.remove() {
+	rest := min(cmp.Or(s.size, s.step()/spareMarginPart), s.step()) / 2
+	if !s.remove() {
 		return err
 	}
 	err = write()

@@ -97,8 +97,8 @@ func (l *Log) findVanished() error {
 
 // checkFile fails if the segment's name no longer leads to its batches. It opens no file.
 func (s *segment) checkFile() error {
-	want := s.fileSize() // first, because appends go on
-	if s.size.Load() == 0 {
+	want := s.size.Load() // first, because appends go on
+	if want == 0 {
 		return nil
 	}
 	size, err := s.files.fs.Stat(s.logPath)
@@ -113,7 +113,7 @@ func (s *segment) checkFile() error {
 		return nil
 	}
 	defer s.release()
-	return cmp.Or(file.CheckName(s.logPath), s.checkHeaders(file.File, want))
+	return cmp.Or(file.CheckName(s.logPath), s.checkHeaders(file, want))
 }
 
 // maxCheckedHeaders bounds the reads of one checkHeaders.
@@ -143,7 +143,7 @@ func (s *segment) checkHeaders(file vfs.File, size int64) error {
 }
 
 // acquireIfOpen is acquire for a file that is open, and otherwise returns nil. It does not count as a use.
-func (s *segment) acquireIfOpen() *segmentFile {
+func (s *segment) acquireIfOpen() vfs.File {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.file != nil {
