@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 
 	"go.uber.org/zap"
 
@@ -24,8 +25,14 @@ func (b *Broker) EnableControl(operations map[string]control.Handler) {
 		serve := fsys.Handler(b.log.Named("backup"))
 		b.operations[backup.Operation] = func(ctx context.Context, c *control.Conn) error {
 			// A backup has no write-ahead log.
-			if err := b.store.(*segment.Store).CheckReplayed(); err != nil {
+			store := b.store.(*segment.Store)
+			if err := store.CheckReplayed(); err != nil {
 				return err
+			}
+			resume, err := store.WriteThrough()
+			defer resume()
+			if err != nil {
+				return fmt.Errorf("write the newest records to their files: %w", err)
 			}
 			return serve(ctx, c)
 		}

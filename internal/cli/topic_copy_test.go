@@ -23,6 +23,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/topiccmd/topiccopy"
 	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -67,9 +68,12 @@ func (s copySite) write(c *client.Cluster, topic string, values ...string) {
 // backup backs up a copy of an idle broker's files, because that broker has no control socket.
 func (s copySite) backup(data string) string {
 	var from string
-	awaitMatch(s.t, "<nil>", func() string { // a temporary file can vanish
+	awaitMatch(s.t, "<nil>", func() string { // a temporary file can vanish, and records can still be buffered
 		from = s.t.TempDir()
-		return fmt.Sprint(os.CopyFS(from, os.DirFS(data)))
+		if err := os.CopyFS(from, os.DirFS(data)); err != nil {
+			return err.Error()
+		}
+		return fmt.Sprint(segment.CheckReplayed(vfs.OS(), from))
 	})
 	dir := filepath.Join(s.t.TempDir(), "backup")
 	mustRun(s.t, nil, "storage", "backup", dir, "--data-dir", from)
@@ -215,7 +219,7 @@ func TestCopyTakesOnlyCommittedRecords(t *testing.T) {
 	s.ok(second.EndTransaction(ctx, kgo.TryCommit))
 	const log = "/__kaasd_transactions-0" + firstSegment
 	old := s.files(cut)[cut+log]
-	current, err := os.ReadFile(s.data + log)
+	current, err := os.ReadFile(s.backup(s.data) + log)
 	s.ok(err)
 	end := len(old)
 	for decided := false; !decided; { // the coordinator may settle the first ID meanwhile

@@ -176,8 +176,9 @@ func TestUnknownLogIsSetAside(t *testing.T) {
 		d.run("cp " + metadataSegment + " earlier")
 		d.newTopic("invoices")
 		appendMany(t, d.rawClient, "invoices", 9, 100)
+		stopped := *d // after a kill, only the write-ahead log of the copy may have the records
 		end(d)
-		records := d.files("invoices-0")[firstSegment]
+		records := stopped.files("invoices-0")[firstSegment]
 		d.run("mv earlier " + metadataSegment + "; rm -f checkpoint; test -e clean || truncate -s 0 invoices-0/*.log")
 		d.start()
 		if got := d.files("invoices-0.*-stray")[firstSegment]; got != records || got == "" {
@@ -279,6 +280,10 @@ func TestLogWhoseFilesVanishGoesOffline(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			d := newDataDir(t, frequentCheckpoints)
+			eventually(t, "the file has the records", func() bool {
+				info, err := os.Stat(filepath.Join(d.dir, segment))
+				return err == nil && info.Size() > 0
+			})
 			d.run(command)
 			// A request during which the log goes offline would lose its connection.
 			eventually(t, "a log is offline", func() bool { return scrape(t, d.broker).sum("kaasd_storage_offline_logs") > 0 })

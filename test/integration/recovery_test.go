@@ -34,13 +34,10 @@ func testCorruptTail(t *testing.T, flush storage.Flush) {
 	p := dial(t, b.Plain)
 	p.newTopic("t")
 	appendMany(t, p, "t", 5, 1000)
-	killed := t.TempDir()
-	if err := os.CopyFS(killed, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	killed := copyRunning(t, dir)
 	b.Stop()
 	segment := filepath.Join("t-0", "00000000000000000000.log")
-	whole, err := os.ReadFile(filepath.Join(killed, segment))
+	whole, err := os.ReadFile(filepath.Join(dir, segment)) // the copy may lack what was buffered
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,12 +82,12 @@ func TestStartWithEmptyFile(t *testing.T) {
 	p := dial(t, b.Plain)
 	id := p.newTopic("t")
 	p.mustProduce("t", idempotentBatch(p.newProducer(), 0, 0))
-	killed := t.TempDir()
-	if err := os.CopyFS(killed, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	killed := copyRunning(t, dir)
 	b.Stop()
 	for how, dir := range map[string]string{"after a stop": dir, "after a kill": killed} {
+		segment, err := os.Stat(filepath.Join(dir, "t-0", firstSegment))
+		noErrors(t, err)
+		wasBuffered := segment.Size() == 0
 		for _, file := range filesOf(t, dir) {
 			t.Run(how+" "+strings.ReplaceAll(file, "/", " "), func(t *testing.T) {
 				copied := t.TempDir()
@@ -108,8 +108,12 @@ func TestStartWithEmptyFile(t *testing.T) {
 				if got := topicID(p, "t"); got != id {
 					t.Errorf("topic ID changed from %s to %s", id, got)
 				}
-				if got := endOffset(p, "t"); got != 2 && !strings.HasPrefix(file, "t-0/0") {
-					t.Errorf("log end offset = %d, want 2", got)
+				want := int64(2)
+				if wasBuffered && strings.HasSuffix(file, ".wal") { // it had the only copy
+					want = 0
+				}
+				if got := endOffset(p, "t"); got != want && !strings.HasPrefix(file, "t-0/0") {
+					t.Errorf("log end offset = %d, want %d", got, want)
 				}
 			})
 		}

@@ -6,7 +6,8 @@
 // finishes decided transactions, topic deletions and compaction swaps. A backup therefore
 // copies exactly the files that SIGKILL would have left at one instant, the cut. It needs
 // no knowledge of transactions, offsets or metadata. Whatever a write depends on was
-// written before it began, so the cut has that too.
+// written before it began, so the cut has that too. The backup has no write-ahead log, so the
+// broker empties its write buffers first, and bypasses them meanwhile (segment.Store.WriteThrough).
 //
 // The broker makes all changes through an FS, which takes the snapshot without stopping it:
 //

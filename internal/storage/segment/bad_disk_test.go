@@ -34,6 +34,8 @@ const (
 	interruptedRecovery
 	reorderedRemovals
 	hangs
+	failedWrites
+	fullWhileRunning
 
 	allFaults = 1<<iota - 1
 )
@@ -127,7 +129,12 @@ func (d *badDisk) produce(s *Store) {
 	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	if d.happens(hangs) && d.rng.IntN(8) == 0 {
-		time.AfterFunc(2*waitLimit, d.fs.Hang())
+		// A write of a buffer would hang with Log.mu, and virtual time stands still while anything waits for that.
+		resume, err := s.WriteThrough()
+		defer resume()
+		if err == nil {
+			time.AfterFunc(2*waitLimit, d.fs.Hang())
+		}
 		defer time.Sleep(2*waitLimit + time.Second)
 	}
 	start := time.Now()
@@ -147,24 +154,36 @@ func (d *badDisk) work(s *Store) {
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
 	var flushFailed atomic.Bool
+	ending := d.rng.IntN(4)
 	if d.happens(failedFlush) {
 		rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
+		skip, evicts := rng.IntN(20), rng.IntN(2) == 0
+		// A sync can overtake the error of the failed one. The repair covers that, unless a second fault comes
+		// first (see unconfirmedSync). If one may come, the store learns of the failure as it happens.
+		secondFault := evicts || ending > 0 || d.faults&failedWrites != 0
 		d.fs.FailFlush(vfs.FailedFlush{
-			Skip: rng.IntN(20), Evicts: rng.IntN(2) == 0,
+			Skip: skip, Evicts: evicts,
 			Loses: func(vfs.Block) bool {
-				flushFailed.Store(true)
+				if !flushFailed.Swap(true) && secondFault {
+					s.flushes.failures.Add(1)
+				}
 				return rng.IntN(4) == 0
 			},
 		})
 	}
-	ending := d.rng.IntN(4)
 	if ending > 0 {
 		d.fs.CutAt(len(d.fs.Calls())+1+d.rng.IntN(250), d.rng.IntN(6000))
 	}
 	for range 16 {
+		d.breakWrites()
 		d.produce(s)
 		synctest.Wait()
+		if ending == 0 {
+			d.checkRunning(s)
+		}
 		switch d.rng.IntN(10) {
+		case 4:
+			time.Sleep(bufferTime)
 		case 0:
 			s.tryCheckpoint()
 		case 1:
@@ -184,6 +203,43 @@ func (d *badDisk) work(s *Store) {
 	d.fs.Cut()
 	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
 	d.unnoted = flushFailed.Load() && p.bootID != ""
+}
+
+// breakWrites lets the writes of segments fail until its next call, or lets another program fill the volume.
+func (d *badDisk) breakWrites() {
+	d.fs.Fail(nil)
+	if d.happens(failedWrites) && d.rng.IntN(3) == 0 {
+		cause := []error{errInjected, vfs.ErrFull}[d.rng.IntN(2)]
+		d.fs.Fail(func(call string) error {
+			if strings.HasPrefix(call, "write ") && strings.Contains(call, logSuffix) {
+				return cause
+			}
+			return nil
+		})
+	}
+	if d.happens(fullWhileRunning) && d.rng.IntN(8) == 0 {
+		d.fs.Fill()
+	}
+}
+
+// checkRunning reads the acknowledged records from the running store, where some are only in a buffer.
+func (d *badDisk) checkRunning(s *Store) {
+	if d.faults&failedFlush != 0 { // the page cache can lose blocks that the next sync repairs
+		return
+	}
+	for _, m := range d.logs {
+		l := d.open(s, m)
+		if _, err := l.Epochs(); err != nil {
+			continue
+		}
+		start := l.Offsets().Start
+		stored := maps.Collect(valuesAt(d.t, l, start))
+		for offset, value := range m.acked {
+			if offset >= start && stored[offset] != value {
+				d.t.Errorf("the running store lacks offset %d of %v", offset, m.tp)
+			}
+		}
+	}
 }
 
 func (d *badDisk) readFile(name string) []byte {
@@ -273,10 +329,14 @@ func (d *badDisk) isInLastGroup(c *vfs.Crash, b vfs.Block) (inLast bool) {
 		name = path.Join(walDir("/data"), name)
 		data, _ := vfs.SalvageFile(c, name, 1<<30)
 		for pos := int64(vfs.BlockSize); pos < int64(len(data)); pos += vfs.BlockSize {
+			salt := data[4:12]
+			if isZeros(salt) { // an earlier crash has broken the first block, so the first group stands in
+				salt = data[vfs.BlockSize+8:][:8]
+			}
 			group := data[pos:]
 			sequence := binary.BigEndian.Uint64(group[16:])
 			length := min(max(int(binary.BigEndian.Uint32(group[4:])), 4), len(group))
-			valid := bytes.Equal(group[8:16], data[4:12]) && crc(group[4:length]) == binary.BigEndian.Uint32(group)
+			valid := bytes.Equal(group[8:16], salt) && crc(group[4:length]) == binary.BigEndian.Uint32(group)
 			if valid && sequence > newest {
 				newest = sequence
 				inLast = name == b.Name && pos <= b.Pos && b.Pos < pos+int64(length)
@@ -386,7 +446,8 @@ func TestBadDiskCostsNoRecord(t *testing.T) {
 	t.Parallel()
 	for name, faults := range map[string]diskFaults{
 		"failed flush": failedFlush, "bad blocks": badBlocksAtCut, "vanishing space": vanishingSpace,
-		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs, "all": allFaults,
+		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs,
+		"failed writes": failedWrites, "full while running": fullWhileRunning, "all": allFaults,
 	} {
 		runs := soak.Runs(uint64(20), 1000)
 		if faults == allFaults {

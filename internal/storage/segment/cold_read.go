@@ -73,7 +73,7 @@ func (f *uncachedFile) loadStep() {
 		size *= int64(speed.Depth)
 	}
 	size = stepAt(f.loaded, f.pos+f.size, size)
-	vfs.PageCacheOf(f.file).Prefetch(f.loaded, size)
+	vfs.PageCacheOf(f.file.File).Prefetch(f.loaded, size)
 	// This waits for the disk. The very end may have been cached before, and ReadAt reports any error.
 	_, _ = f.coldFile.ReadAt(make([]byte, 1), f.loaded+size*7/8)
 	step.End(size)

@@ -51,7 +51,7 @@ func (s *Store) reclaimDescriptor() {
 // forever. The caller holds syncMu and mu.
 func (l *Log) closeFlushed() {
 	for _, seg := range l.unsyncedSegments() {
-		if seg.flushed.Load() == seg.size.Load() {
+		if seg.flushed.Load() == seg.fileSize() {
 			seg.pin(false)
 			l.store.files.evict(seg)
 		}

@@ -15,7 +15,7 @@
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  wal/                          see package wal; has no groups after a clean shutdown
-//	    spare                       holds space for a replay, but has no size; see spare.go
+//	    spare, spare-writes         hold space for a replay and for writes, but have no size; see spare.go
 //	  .control/                     while the broker runs; see package control
 //	  .backup.<kind>, .linked/      times of backups, and a linked one; see package backup
 //	  <topic>-<partition>/
@@ -65,7 +65,7 @@
 // sync, and so is one that the WAL cannot take. On a fast disk, a caller of Wait or Sync writes the WAL itself,
 // unless it has a deadline. It then does no I/O, and waits for no lock that a write holds.
 //
-// A log with copies stays unsynced, and its file open, until the WAL runs short or the periodic
+// A log with copies stays unsynced until the WAL runs short or the periodic
 // checkpoint comes (wal_release.go). Old segments are deleted or compacted only after their sync, so
 // the copies always continue a file that exists.
 //
@@ -97,6 +97,21 @@
 // notice lost records only if the epoch changes. If the age is implausible, the epoch
 // takes a random step, and created.ms is reset to match it.
 //
+// # Write buffers
+//
+// A batch whose commit will be a copy goes to its log's write buffer, and not yet to the file (write.go). So
+// a request for 50 partitions costs one write, that of the WAL. A kill then needs the replay, as a power failure does.
+// Only FlushAlways buffers, because the others promise that a kill loses nothing without a commit.
+//
+// A buffer is written when it has 64 KiB, after about a second, when the store's budget is nearly spent
+// (write_budget.go), and before a sync, a roll, a larger batch or a backup. Reads through segmentFile see it.
+// Whatever hands the file to the kernel must stop at fileSize instead of size. A log needs no
+// descriptor before that write, and keeps one from then until its sync.
+//
+// A second spare file holds the buffers' space, so that they can be written on a full volume. If such a write
+// fails all the same, the log keeps the buffer and its copies in the WAL, serves reads, and rejects appends.
+// It counts as offline until a write succeeds.
+//
 // # Deleting old segments
 //
 // A power failure can undo any removal that is not synced, and btrfs does keep later ones without the
@@ -117,7 +132,9 @@
 // once (flush_repair.go). If the page cache has lost them too, the log goes offline, and the WAL keeps its copies.
 //
 // A sync that has overlapped the failure is repeated. Its error can come late, so neither the checkpoint nor
-// the WAL's release relies on a sync until all that have overlapped it have ended.
+// the WAL's release relies on a sync until all that have overlapped it have ended. Producers do rely on it. If the
+// page cache drops its blocks before the repetition, their records are lost, and the store reports that. A power
+// failure in that moment loses them without a report. Waiting would put a backfill's syncs into every acknowledgement.
 //
 // After a file's own failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
 // next process, but no later sync writes them. So the log goes offline, and recovery takes these
@@ -205,7 +222,7 @@
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index
 //
-// Store.propsMu and the locks of the spare file and the remover follow Log.mu.
+// Store.propsMu and the locks of the spare files and the remover follow Log.mu.
 // Then come committer.mu and groupCommit.mu, in that order. Store.mu, fileCache.mu, indexCache.mu and
 // WaiterSet.mu come last. The backlog follows committer.mu, and precedes only the locks of Store.turns.
 // A slot of Store.turns or Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache

@@ -57,6 +57,9 @@ func TestCheckpointDoesNotPassUnsavedEpochs(t *testing.T) {
 			s, logs := restarted(t, c, 2)
 			appendToAll(t, logs, "again")
 			s.syncAll()
+			if strings.HasPrefix(call, "sync ") { // its failure would also fail a save that overlaps it
+				must(t, logs[1].saveEpochs())
+			}
 			failCalls(c, call, injected)
 			err := s.checkpoint()
 			if errors.Is(err, injected) != transient(injected) || (s.Healthy() == nil) != transient(injected) {

@@ -40,6 +40,7 @@ func TestFailedFlushOfTheWALCostsNoRecord(t *testing.T) {
 			go func() { stopped <- s.Run(ctx) }()
 			logs := openSynced(t, s, 2, alwaysConfig())
 			commitAll(t, logs[:1], severalBlocks)
+			writeBuffers(t, s)
 			c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Evicts: evicts})
 			commitAll(t, logs[1:], "its own sync commits this")
 			synctest.Wait()
@@ -61,6 +62,7 @@ func TestSyncThatOverlapsAFailureIsRepeated(t *testing.T) {
 			s := openStore(t, alwaysOptions(c))
 			l := openSynced(t, s, 1, alwaysConfig())[0]
 			commitAll(t, []*Log{l}, severalBlocks)
+			writeBuffers(t, s)
 			c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Evicts: evicts, Delay: time.Second})
 			go func() { _ = s.o.FS.SyncDir("/data") }()
 			synctest.Wait()
@@ -155,6 +157,7 @@ func TestUnreadableBlocksAfterAPowerCut(t *testing.T) {
 		for range 2 {
 			commitAll(t, []*Log{l}, severalBlocks)
 		}
+		writeBuffers(t, s)
 		killIdle(s)
 		edit(t, c, firstWALFile, func(b []byte) []byte { return append(b, make([]byte, 10*vfs.BlockSize)...) })
 		c = c.AfterKill().AfterPowerCut(0)

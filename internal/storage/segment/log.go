@@ -43,6 +43,7 @@ type Log struct {
 	positions       *positionCache                  // set before segs
 	failed          atomic.Pointer[failure]         // non-nil once the log is offline
 	loadFailed      atomic.Pointer[failure]         // non-nil if the last attempt to load it has failed
+	unwritable      atomic.Pointer[error]           // why the last write of the buffer has failed, or nil
 	unconfirmed     atomic.Pointer[unconfirmedSync] // set with syncMu
 	deleted         atomic.Bool                     // set with syncMu and mu
 	dirty           atomic.Bool                     // in Store.dirty
@@ -184,7 +185,7 @@ func (l *Log) syncBeforeServing() error {
 		return l.failPermanently("sync", err)
 	case j.onlyBatches:
 		_ = l.requeueJob(j, vfs.ErrFull)
-		l.commit.advance(l, position{j.last, j.size, j.end})
+		l.commit.advance(position{j.last, j.size, j.end})
 	default:
 		j.markSynced()
 		l.finishJob(j)

@@ -10,14 +10,13 @@ import (
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
-	"kaasd/internal/storage/vfs"
 )
 
 // records is a range of whole batches in one segment. It keeps the file open.
 type records struct {
 	store *Store
 	seg   *segment
-	file  vfs.File
+	file  *segmentFile
 	pos   int64
 	size  int64
 	next  int64 // offset after the last record
@@ -61,16 +60,34 @@ func (r *records) Headers() iter.Seq2[record.Batch, error] {
 	}
 }
 
-func (r *records) WriteTo(w io.Writer) (int64, error) {
-	part := storage.FileRange{File: r.file, Name: r.seg.logPath, Pos: r.pos, Size: r.size, Buffers: r.store.buffers}
-	if r.reader != nil && r.store.isContended() && r.store.readTakesTurns(r.file, r.pos, r.size, r.cold) {
-		part.File = &uncachedFile{coldFile: (*coldFile)(r), loaded: r.pos}
-	} else if r.cold {
-		part.File = (*coldFile)(r)
+func (r *records) WriteTo(w io.Writer) (n int64, err error) {
+	// sendfile sees only the file. The rest is copied, and so is all of a range that is too small for sendfile.
+	inFile := min(r.seg.fileSize()-r.pos, r.size)
+	if inFile >= storage.MinSendfileBytes || r.cold {
+		n, err = r.fileRange(r.directFile(inFile), 0, inFile).WriteTo(w)
 	}
-	n, err := part.WriteTo(w)
+	if err == nil && n < r.size {
+		var copied int64
+		copied, err = r.fileRange(r.file, n, r.size).WriteTo(w)
+		n += copied
+	}
 	if errors.Is(err, storage.ErrFileRead) {
 		r.store.metrics.errors.WithLabelValues("read").Inc()
 	}
 	return n, err
+}
+
+func (r *records) fileRange(file io.ReaderAt, from, to int64) storage.FileRange {
+	return storage.FileRange{File: file, Name: r.seg.logPath, Pos: r.pos + from, Size: to - from, Buffers: r.store.buffers}
+}
+
+// directFile returns the reader for the first size bytes, which are in the file.
+func (r *records) directFile(size int64) io.ReaderAt {
+	switch {
+	case r.reader != nil && r.store.isContended() && r.store.readTakesTurns(r.file.File, r.pos, size, r.cold):
+		return &uncachedFile{coldFile: (*coldFile)(r), loaded: r.pos}
+	case r.cold:
+		return (*coldFile)(r)
+	}
+	return r.file.File
 }

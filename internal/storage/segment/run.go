@@ -24,6 +24,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { s.runRetention(ctx); return nil })
 	g.Go(func() error { s.runCheckpoints(ctx); return nil })
 	g.Go(func() error { s.runRepairs(ctx); return nil })
+	g.Go(func() error { s.writeBuffers.run(ctx); return nil })
 	<-ctx.Done()
 	s.close()
 	g.Wait()

@@ -11,7 +11,10 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-const spareName = "/data/wal/" + spareFile
+const (
+	spareName       = "/data/wal/" + spareFile
+	spareWritesName = "/data/wal/" + spareWritesFile
+)
 
 func TestReplayFitsAFullDisk(t *testing.T) {
 	const partitions = 700 // they need more than the first step
@@ -155,7 +158,7 @@ func TestInternalLogsGetScarceSpaceFirst(t *testing.T) {
 	commitAll(t, append(openTopicOf(t, s, limitedLedger(), "Orders", 50, alwaysConfig()), groups.(*Log)), "x")
 	killIdle(s)
 	c = c.AfterPowerCut(0)
-	must(t, vfs.WriteFile(c, spareName, make([]byte, spareStep/spareMarginPart+10*vfs.BlockSize)))
+	must(t, vfs.WriteFile(c, spareName, make([]byte, 10*vfs.BlockSize)))
 	c.Fill()
 	s = openStore(t, alwaysOptions(c))
 	groups, err = s.Open(groupLog, otherID, alwaysConfig())

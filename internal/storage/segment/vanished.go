@@ -62,6 +62,10 @@ func (l *Log) checkFiles(moved error) {
 	defer l.syncMu.Unlock()
 	err := moved
 	if err == nil {
+		// A failed flush can leave zeros too. Its repair finds those, and reports no loss, because the WAL has copies.
+		if l.store.flushes.failures.Load() > 0 {
+			_ = l.syncUnconfirmedLocked(true) // it logs its errors
+		}
 		err = l.findVanished()
 	}
 	if err == nil || l.failed.Load() != nil {
@@ -97,8 +101,8 @@ func (l *Log) findVanished() error {
 
 // checkFile fails if the segment's name no longer leads to its batches. It opens no file.
 func (s *segment) checkFile() error {
-	want := s.size.Load() // first, because appends go on
-	if want == 0 {
+	want := s.fileSize() // first, because appends go on
+	if s.size.Load() == 0 {
 		return nil
 	}
 	size, err := s.files.fs.Stat(s.logPath)
@@ -113,7 +117,7 @@ func (s *segment) checkFile() error {
 		return nil
 	}
 	defer s.release()
-	return cmp.Or(file.CheckName(s.logPath), s.checkHeaders(file, want))
+	return cmp.Or(file.CheckName(s.logPath), s.checkHeaders(file.File, want))
 }
 
 // maxCheckedHeaders bounds the reads of one checkHeaders.
@@ -143,7 +147,7 @@ func (s *segment) checkHeaders(file vfs.File, size int64) error {
 }
 
 // acquireIfOpen is acquire for a file that is open, and otherwise returns nil. It does not count as a use.
-func (s *segment) acquireIfOpen() vfs.File {
+func (s *segment) acquireIfOpen() *segmentFile {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.file != nil {

@@ -42,7 +42,6 @@ type groupCommit struct {
 	store    *Store
 	wal      *wal.Writer  // nil if there is none
 	took     atomic.Int64 // the time of the last group, or 0
-	tails    tails
 	warnings limit.LogLimiter
 
 	// These belong to the goroutine that has set writing.
@@ -163,12 +162,11 @@ func (g *groupCommit) writeGroup() (more bool) {
 // add begins the commit of a log, and copies its batches into the group. If that fails, the log
 // takes its own sync.
 func (g *groupCommit) add(l *Log) {
-	from, to, t := l.commit.begin(l)
-	defer g.tails.put(t)
+	from, to := l.commit.begin(l)
 	switch {
 	case from.end >= to.end: // the log has been synced meanwhile
 		l.commit.finish(l, nil)
-	case l.failed.Load() == nil && l.mayUseWAL(from, to) && l.copyTo(&g.group, from, to, t):
+	case l.failed.Load() == nil && l.mayUseWAL(from, to) && l.copyTo(&g.group, from, to):
 		g.commits = append(g.commits, copiedCommit{l, to})
 	default:
 		g.store.spawn(l.commitAlone)
@@ -177,7 +175,7 @@ func (g *groupCommit) add(l *Log) {
 
 // copyTo adds the batches of a range to the group, with an entry for each segment. It reports whether it
 // has added all of them.
-func (l *Log) copyTo(group *wal.Group, from, to position, t *tail) bool {
+func (l *Log) copyTo(group *wal.Group, from, to position) bool {
 	list := l.segments()
 	first, last := lastBaseUpTo(list, from.end), lastBaseUpTo(list, to.seg.base)
 	if first < 0 || last < first || list[last] != to.seg {
@@ -194,7 +192,6 @@ func (l *Log) copyTo(group *wal.Group, from, to position, t *tail) bool {
 	if size > maxCopyBytes {
 		return false
 	}
-	inMemory := t.last(size)
 	for _, seg := range list[first : last+1] {
 		e := wal.Entry{TopicPartition: l.tp, ID: l.id, Base: max(seg.base, from.end), StartsSegment: start == 0}
 		if seg == to.seg {
@@ -202,14 +199,7 @@ func (l *Log) copyTo(group *wal.Group, from, to position, t *tail) bool {
 		} else { // it is sealed
 			e.Next, e.Size = seg.next.Load(), int(seg.size.Load()-start)
 		}
-		err := group.Add(walLog{l}, e, func(batches []byte) error {
-			if inMemory == nil {
-				return seg.readAt(batches, start)
-			}
-			inMemory = inMemory[copy(batches, inMemory):]
-			return nil
-		})
-		if err != nil {
+		if group.Add(walLog{l}, e, func(batches []byte) error { return seg.readAt(batches, start) }) != nil {
 			return false
 		}
 		start = 0
@@ -217,7 +207,12 @@ func (l *Log) copyTo(group *wal.Group, from, to position, t *tail) bool {
 	return true
 }
 
+// readAt avoids the file if it can. On XFS, a read waits for a blocked write to the same file, and so would the
+// commits of all logs.
 func (s *segment) readAt(p []byte, pos int64) error {
+	if inFile, err := s.buffer.Load().readEnd(p, pos); err != nil || inFile == 0 {
+		return err
+	}
 	file, err := s.acquire()
 	if err != nil {
 		return err
@@ -256,7 +251,7 @@ func (g *groupCommit) commit() {
 	}
 	for _, c := range g.commits {
 		l := c.log
-		l.commit.advance(l, c.to)
+		l.commit.advance(c.to)
 		l.backlog.Remove(c.to.end)
 		l.publishSoon()
 		l.commit.finish(l, nil)

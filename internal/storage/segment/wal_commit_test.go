@@ -314,27 +314,6 @@ func TestBlockedWriteDelaysNoOtherLog(t *testing.T) {
 	stop(t, s)
 }
 
-func TestTailsStayWithinTheirMemoryWhileTheDiskHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := vfs.NewCrash("/data")
-		fsys := &hookFS{FS: c}
-		s := openStore(t, testOptions(fsys, "/data"))
-		logs := openTopicOf(t, s, limitedLedger(), "orders", 100, alwaysConfig())
-		fsys.set(slowSyncs(time.Minute))
-		for range 3 {
-			appendToAll(t, logs, strings.Repeat("x", 20_000))
-		}
-		if got := s.groups.tails.bytes.Load(); got == 0 || got > maxTailBytes+2*maxCopyBytes {
-			t.Errorf("the tails have %d bytes, want up to %d", got, maxTailBytes)
-		}
-		commitAll(t, logs, "last")
-		if got, ends := s.groups.tails.bytes.Load(), endsAfterPowerCut(t, c, 100); got != 0 || slices.Min(ends) != 4 {
-			t.Errorf("got %d bytes of tails and the ends %v, want none and 4", got, ends)
-		}
-		s.work.Wait()
-	})
-}
-
 func TestFailedWALAcknowledgesOnlyWhatTheLogsSync(t *testing.T) {
 	for _, call := range []string{"write wal/", "sync wal/"} {
 		for _, cause := range []error{errInjected, vfs.ErrFull} {

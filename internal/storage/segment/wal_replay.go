@@ -23,7 +23,7 @@ func walDir(dataDir string) string { return path.Join(dataDir, wal.Dir) }
 // prepareWAL creates the WAL's directory, and notes in p which of its files count. The caller
 // then makes both durable.
 func (s *Store) prepareWAL(p *properties) error {
-	s.spare.limit = 2 * s.walSize()
+	s.spare.plan(s.walSize())
 	if p.hasWAL && !s.clean {
 		var err error
 		if s.replay, err = wal.Read(s.o.FS, walDir(s.o.Dir), p.walEpoch); err != nil {

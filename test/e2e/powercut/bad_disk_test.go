@@ -38,11 +38,11 @@ func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bo
 	conn := n.dial()
 	var offset int64
 	grow := func() {
-		if victim == tp.name {
-			tp.write(recordBytes)
-			return
-		}
 		for end := n.bytesOf(victim+"-0/*.log") + 2*slowdisk.BlockBytes; n.bytesOf(victim+"-0/*.log") < end; {
+			if victim == tp.name {
+				tp.write(recordBytes) // until the write buffer is full
+				continue
+			}
 			offset++
 			harness.Must(t, commitOffset(conn, "readers", tp.name, offset))
 		}

@@ -1,7 +1,7 @@
 // Package wal is the write-ahead log of a single node. It makes the small appends of many logs
 // durable with one write and one flush of the disk.
 //
-// A log writes each batch to its segment as usual. A commit copies the batches that are not durable
+// A log keeps each batch in its write buffer or its segment. A commit copies the batches that are not durable
 // yet into a group. The copies are read only after a crash, so the WAL needs no index.
 //
 // # Format
@@ -27,7 +27,7 @@
 //  4. One group is written at a time. Only the last one can thus be torn, and it was never
 //     acknowledged. A missing group that a valid one names as previous is damage.
 //  5. A group that fails commits nothing, and ends the use of its file. It may be on the disk all the
-//     same. That is harmless, because its batches are in their segments too.
+//     same. That is harmless, because its logs have those batches too.
 //  6. Files are released in order, each once its logs have synced what it has of them. The release
 //     syncs a first block with a new salt, before any old group is overwritten. That block names the
 //     last released group, so the released ones do not count as damage.

@@ -1,0 +1,170 @@
+package segment
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"kaasd/internal/ctxtime"
+	"kaasd/internal/storage/vfs"
+)
+
+const (
+	maxBufferedBytes = 32 << 20
+	// bufferTime is how long batches stay in a write buffer, as long as their file can stay open. So the files of a
+	// quiet broker are complete, and its buffers take no memory.
+	bufferTime = time.Second
+)
+
+// writeBudget bounds the memory of a store's write buffers. It is safe for concurrent use.
+type writeBudget struct {
+	store *Store
+	limit int64         // bytes
+	wake  chan struct{} // there is a first buffer, or the budget is nearly spent
+	holds atomic.Int32  // see WriteThrough
+
+	mu      sync.Mutex
+	bytes   int64
+	buffers map[*writeBuffer]int // the capacity of each
+}
+
+func newWriteBudget(s *Store) *writeBudget {
+	limit := min(maxBufferedBytes, s.o.MaxUnwrittenBytes/4)
+	return &writeBudget{store: s, limit: limit, wake: make(chan struct{}, 1), buffers: map[*writeBuffer]int{}}
+}
+
+// mayDelay reports whether a batch may be in a buffer before it is in its file. The next start must then expect
+// that only the WAL has it, and the spare files must hold its space.
+func (w *writeBudget) mayDelay() bool {
+	return w.holds.Load() == 0 && w.store.props.Load().allSynced && !w.store.spare.unsupported.Load()
+}
+
+// grow reports whether a buffer may grow from one capacity to another.
+func (w *writeBudget) grow(b *writeBuffer, from, to int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	next := w.bytes + int64(to-from)
+	if w.bytes == 0 || next > w.limit*3/4 {
+		select {
+		case w.wake <- struct{}{}:
+		default:
+		}
+	}
+	if next > w.limit {
+		return false
+	}
+	w.bytes, w.buffers[b] = next, to
+	return true
+}
+
+func (w *writeBudget) remove(b *writeBuffer, capacity int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.bytes -= int64(capacity)
+	delete(w.buffers, b)
+}
+
+func (w *writeBudget) used() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.bytes
+}
+
+// diskBytes returns the most space that writing all buffers can take.
+func (w *writeBudget) diskBytes() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.bytes + int64(len(w.buffers))*vfs.BlockSize
+}
+
+// largestFirst returns the logs that have a buffer.
+func (w *writeBudget) largestFirst() []*Log {
+	w.mu.Lock()
+	sizes := maps.Clone(w.buffers)
+	w.mu.Unlock()
+	var logs []*Log
+	for _, b := range slices.SortedFunc(maps.Keys(sizes), func(a, b *writeBuffer) int {
+		return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a.log.serial, b.log.serial))
+	}) {
+		logs = append(logs, b.log)
+	}
+	return logs
+}
+
+// run writes buffers when they are old, and the largest when the budget is nearly spent. No producer thus waits
+// for the file of another log. If this falls behind, an append that finds no memory writes to its own file.
+func (w *writeBudget) run(ctx context.Context) {
+	var old <-chan time.Time // nil while there is no buffer
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-old:
+			old = nil
+			w.writeOld()
+		case <-w.wake:
+			w.writeLargest(ctx)
+		}
+		if old == nil && w.used() > 0 {
+			old = time.After(bufferTime)
+		}
+	}
+}
+
+// writeOld writes the buffers, as long as descriptors are plentiful. The others wait for their log's sync.
+func (w *writeBudget) writeOld() {
+	files := w.store.files
+	for _, l := range w.largestFirst() {
+		l.tryEmptyBuffer(files.n.Load() < int64(files.max/2))
+	}
+}
+
+func (w *writeBudget) writeLargest(ctx context.Context) {
+	if w.used() <= w.limit*3/4 {
+		return
+	}
+	forEach(w.largestFirst(), flushConcurrency, func(l *Log) {
+		if w.used() <= w.limit/2 || ctx.Err() != nil {
+			return
+		}
+		if w.store.files.isScarce() { // a file must stay open from its write to its sync
+			_ = l.syncUnconfirmed(true) // it logs its errors
+		}
+		l.tryEmptyBuffer(!w.store.files.isScarce())
+	})
+	if w.used() > w.limit*3/4 { // writes fail, so each append would wake this loop
+		ctxtime.Sleep(ctx, bufferTime/10)
+	}
+}
+
+// tryEmptyBuffer is emptyBuffer unless the log is busy. Without mayOpen, it takes no further descriptor.
+func (l *Log) tryEmptyBuffer(mayOpen bool) {
+	if !l.mu.TryLock() {
+		return
+	}
+	defer l.mu.Unlock()
+	if seg := l.last(); seg != nil && (mayOpen || seg.pinned.Load() || seg.fileSize() == seg.size.Load()) {
+		_ = l.emptyBuffer() // it logs its errors
+	}
+}
+
+// WriteThrough writes all buffers, and has each append written at once until resume is called. The files then have
+// every acknowledged batch, as a backup needs. The caller must call resume even after an error.
+func (s *Store) WriteThrough() (resume func(), err error) {
+	s.writeBuffers.holds.Add(1)
+	// An append that has missed the change holds its log's lock, and may not have a buffer yet.
+	for _, l := range s.all() {
+		if seg := l.last(); seg != nil && seg.fileSize() < seg.size.Load() && s.files.isScarce() {
+			_ = l.syncUnconfirmed(true) // so that its file can be closed; emptyBuffer returns the error
+		}
+		l.mu.Lock()
+		err = errors.Join(err, l.emptyBuffer())
+		l.mu.Unlock()
+	}
+	return func() { s.writeBuffers.holds.Add(-1) }, err
+}

@@ -1,0 +1,423 @@
+package segment
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+)
+
+// bufferRun is a store under FlushAlways, in virtual time.
+type bufferRun struct {
+	*testing.T
+	fs   *vfs.Crash
+	s    *Store
+	logs []*Log
+}
+
+func withBuffers(t *testing.T, partitions int32, test func(*bufferRun), options ...func(*Options)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &bufferRun{T: t, fs: vfs.NewCrash("/data")}
+		o := alwaysOptions(r.fs)
+		o.DiskReserve = 0
+		for _, option := range options {
+			option(&o)
+		}
+		r.s = openStore(t, o)
+		r.logs = openSynced(t, r.s, partitions, alwaysConfig())
+		test(r)
+		r.s.work.Wait()
+	})
+}
+
+// runBudget starts only the goroutine that writes buffers.
+func (r *bufferRun) runBudget() { go r.s.writeBuffers.run(r.Context()) }
+
+// onlyInMemory returns the bytes that the logs' files lack.
+func (r *bufferRun) onlyInMemory() (bytes int64) {
+	for _, l := range r.logs {
+		for _, seg := range l.segments() {
+			size, err := r.fs.Stat(seg.logPath)
+			must(r, err)
+			bytes += seg.size.Load() - size
+		}
+	}
+	return bytes
+}
+
+func (r *bufferRun) wantAfterRestart(fsys *vfs.Crash, want []string) {
+	r.Helper()
+	s := openStore(r, alwaysOptions(fsys))
+	defer terminate(s)
+	l, err := s.Open(r.logs[0].tp, r.logs[0].id, alwaysConfig())
+	must(r, err)
+	if got := values(r, l, 0); !slices.Equal(got, want) || s.MayHaveLostWrites() {
+		r.Errorf("got %d records and lost writes %t, want %d and no loss", len(got), s.MayHaveLostWrites(), len(want))
+	}
+}
+
+func TestSmallAppendsShareOneWrite(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		before := len(r.fs.Calls())
+		for range 200 {
+			commitAll(r.T, r.logs, strings.Repeat("x", 1000))
+		}
+		writes := 0
+		for _, call := range r.fs.Calls()[before:] {
+			if strings.HasPrefix(call, "write orders-0/") {
+				writes++
+			}
+		}
+		if got := r.onlyInMemory(); writes != 3 || got == 0 {
+			r.Errorf("got %d writes of the segment and %d buffered bytes, want 3 and some", writes, got)
+		}
+		r.wantAfterRestart(r.fs.AfterKill(), values(r, r.logs[0], 0))
+	})
+}
+
+// sendfileWriter takes ranges from a file's descriptor, which sees no buffer.
+type sendfileWriter struct {
+	bytes.Buffer
+	file vfs.File
+	sent int64
+}
+
+func (w *sendfileWriter) SendFile(_ uintptr, pos, size int64) (int64, error) {
+	data := make([]byte, size)
+	n, err := w.file.ReadAt(data, pos)
+	w.sent += int64(n)
+	w.Write(data[:n])
+	return int64(n), err
+}
+
+func TestSendfileIsFollowedByTheBufferedBatches(t *testing.T) {
+	o := testOptions(vfs.OS(), t.TempDir())
+	o.FlushAlways = true
+	s := openStore(t, o)
+	defer stop(t, s)
+	logs := openSynced(t, s, 1, alwaysConfig())
+	for range 100 {
+		commitAll(t, logs, strings.Repeat("x", 1000))
+	}
+	seg := logs[0].segments()[0]
+	if s.spare.unsupported.Load() {
+		t.Skip("the file system cannot hold space, so nothing is buffered")
+	}
+	slice, err := logs[0].Read(t.Context(), storage.Read{MaxBytes: 1 << 20})
+	must(t, err)
+	defer slice.Records.Release()
+	file, err := o.FS.Open(seg.logPath)
+	must(t, err)
+	defer file.Close()
+	w := &sendfileWriter{file: file}
+	_, err = slice.Records.WriteTo(w)
+	must(t, err)
+	inFile := seg.fileSize()
+	syncFiles(t, logs[0])
+	want, err := vfs.ReadAll(file, seg.logPath, 1<<20)
+	must(t, err)
+	if !bytes.Equal(w.Bytes(), want) || w.sent != inFile || inFile == int64(len(want)) {
+		t.Errorf("got %d bytes, %d of them by sendfile; want %d and %d", w.Len(), w.sent, len(want), inFile)
+	}
+}
+
+func TestFileGetsTheBufferBeforeAnythingElseNeedsIt(t *testing.T) {
+	for name, step := range map[string]func(*bufferRun){
+		"a large append": func(r *bufferRun) { appendToAll(r.T, r.logs, strings.Repeat("x", maxCopyBytes)) },
+		"a release":      func(r *bufferRun) { r.s.releaseWAL() },
+		"a stop":         func(r *bufferRun) { stop(r, r.s) },
+		"a second":       func(r *bufferRun) { r.runBudget(); time.Sleep(bufferTime + time.Millisecond) },
+		"a roll": func(r *bufferRun) {
+			r.logs[0].mu.Lock()
+			defer r.logs[0].mu.Unlock()
+			_, err := r.logs[0].roll(noon)
+			must(r, err)
+		},
+		"a backup": func(r *bufferRun) {
+			resume, err := r.s.WriteThrough()
+			must(r, err)
+			defer resume()
+			if r.onlyInMemory() > 0 {
+				r.Error("the files are not complete at the cut")
+			}
+			commitAll(r.T, r.logs, "during the backup")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBuffers(t, 1, func(r *bufferRun) {
+				commitAll(r.T, r.logs, "buffered")
+				if r.onlyInMemory() == 0 {
+					r.Fatal("nothing is buffered")
+				}
+				step(r)
+				data, err := vfs.ReadFile(r.fs, r.logs[0].segments()[0].logPath, 1<<20)
+				must(r, err)
+				if got := r.onlyInMemory(); got != 0 || !bytes.Contains(data, []byte("buffered")) {
+					r.Errorf("the file lacks %d bytes, or the buffered record", got)
+				}
+			})
+		})
+	}
+}
+
+func TestNothingIsDelayedUnlessAKillCanBeRepaired(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		commitAll(r.T, r.logs, "with log.flush=interval for the broker")
+		if got := r.onlyInMemory(); got != 0 {
+			r.Errorf("%d bytes are only in memory", got)
+		}
+	}, func(o *Options) { o.FlushAlways = false })
+	withBuffers(t, 1, func(r *bufferRun) {
+		r.s.spare.unsupported.Store(true)
+		commitAll(r.T, r.logs, "without space for a replay")
+		if got := r.onlyInMemory(); got != 0 {
+			r.Errorf("%d bytes are only in memory", got)
+		}
+	})
+}
+
+func TestFailedWriteKeepsTheBufferAndItsCopies(t *testing.T) {
+	for cause, offline := range map[error]int{errInjected: 1, vfs.ErrFull: 0} { // a full disk has its own alert
+		withBuffers(t, 2, func(r *bufferRun) {
+			l := r.logs[0]
+			commitAll(r.T, r.logs, "acknowledged")
+			want := values(r, l, 0)
+			failCalls(r.fs, "write orders-0/", cause)
+			r.s.releaseWAL()
+			r.s.checkFiles()
+			if _, err := l.Append(batch(1, 0, "rejected"), noon); !errors.Is(err, cause) {
+				r.Errorf("append: got %v, want %v", err, cause)
+			}
+			commitAll(r.T, r.logs[1:], "another log")
+			if got := values(r, l, 0); !slices.Equal(got, want) || r.s.OfflineLogs() != offline {
+				r.Errorf("got %q and %d offline logs, want %q and %d", got, r.s.OfflineLogs(), want, offline)
+			}
+			r.wantAfterRestart(r.fs.AfterPowerCut(0), want)
+			if resume, err := r.s.WriteThrough(); err == nil {
+				r.Error("a backup would lack the buffered record")
+			} else {
+				resume()
+			}
+			r.fs.Fail(nil)
+			commitAll(r.T, r.logs, "later")
+			if n := r.s.OfflineLogs(); n > 0 {
+				r.Errorf("%d logs stay offline", n)
+			}
+			r.s.releaseWAL()
+			r.wantAfterRestart(r.fs.AfterPowerCut(0), append(want, "later"))
+		})
+	}
+}
+
+func TestBuffersFitAVolumeThatAnotherProgramHasFilled(t *testing.T) {
+	for name, end := range map[string]func(*bufferRun){
+		"kill": func(*bufferRun) {},
+		"stop": func(r *bufferRun) {
+			terminate(r.s)
+			if got := r.onlyInMemory(); got > 0 {
+				r.Errorf("the files lack %d bytes", got)
+			}
+		},
+		"a change of the metadata, and a kill": func(r *bufferRun) {
+			must(r, r.s.spare.lend(func() error { return vfs.WriteFile(r.fs, "/data/change", []byte("x")) }))
+			r.fs.Fill()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBuffers(t, 150, func(r *bufferRun) {
+				commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
+				want := values(r, r.logs[0], 0)
+				r.fs.Fill()
+				end(r)
+				after := r.fs.AfterKill()
+				after.Fill()
+				r.wantInAllLogs(after, want)
+			})
+		})
+	}
+}
+
+// The other program takes whatever is free at the crash.
+func TestCrashWhileABufferBorrowsSpaceLeavesThatOfTheReplay(t *testing.T) {
+	for calls := range 12 {
+		withBuffers(t, 20, func(r *bufferRun) {
+			commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
+			want := values(r, r.logs[0], 0)
+			r.fs.Fill()
+			r.fs.CutAt(len(r.fs.Calls())+1+calls, 0)
+			r.s.writeBuffers.writeOld()
+			after := r.fs.AfterKill()
+			after.Fill()
+			r.wantInAllLogs(after, want)
+		})
+	}
+}
+
+func TestBuffersLeaveSpaceForTheMetadata(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		r.fs.Fill()
+		var err error
+		for i := 0; err == nil; i++ {
+			err = r.s.spare.lendToBuffer(maxCopyBytes, func() error {
+				return vfs.WriteFile(r.fs, fmt.Sprint("/data/buffer", i), make([]byte, maxCopyBytes))
+			})
+			r.fs.Fill()
+		}
+		must(r, r.s.spare.lend(func() error { return vfs.WriteFile(r.fs, "/data/change", make([]byte, 4*maxCopyBytes)) }))
+	})
+}
+
+// wantInAllLogs opens a store on fsys, and checks the records of each log.
+func (r *bufferRun) wantInAllLogs(fsys vfs.FS, want []string) {
+	s := openStore(r, alwaysOptions(fsys))
+	defer terminate(s)
+	for _, old := range r.logs {
+		l, err := s.Open(old.tp, old.id, alwaysConfig())
+		must(r, err)
+		if _, err := l.Epochs(); err != nil || !slices.Equal(values(r, l, 0), want) {
+			r.Fatalf("%v lacks records: %v", old.tp, err)
+		}
+	}
+}
+
+func TestLargestBuffersAreWrittenFirst(t *testing.T) {
+	const budget = 1 << 20
+	withBuffers(t, 100, func(r *bufferRun) {
+		r.s.writeBuffers.limit = budget
+		r.runBudget()
+		quiet, busy := r.logs[:50], r.logs[50:]
+		commitAll(r.T, quiet, "small")
+		for _, l := range busy {
+			commitAll(r.T, []*Log{l}, strings.Repeat("x", 30_000))
+			synctest.Wait()
+			if got := r.s.writeBuffers.used(); got > budget*3/4 {
+				r.Fatalf("the buffers have %d bytes", got)
+			}
+		}
+		for _, l := range quiet {
+			if seg := l.last(); seg.fileSize() == seg.size.Load() {
+				r.Fatalf("the small buffer of %v was written", l.tp)
+			}
+		}
+		time.Sleep(2 * bufferTime)
+		if got := r.s.writeBuffers.used(); got != 0 {
+			r.Errorf("idle logs hold %d bytes", got)
+		}
+	})
+}
+
+func TestBuffersStayWithinTheirMemoryWhileTheDiskHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		fsys := &hookFS{FS: c}
+		o := alwaysOptions(fsys)
+		o.MaxUnwrittenBytes = 16 << 20
+		s := openStore(t, o)
+		logs := openTopicOf(t, s, limitedLedger(), "orders", 100, alwaysConfig())
+		fsys.set(slowSyncs(time.Minute))
+		for range 3 {
+			appendToAll(t, logs, strings.Repeat("x", 20_000))
+		}
+		if got := s.writeBuffers.used(); got == 0 || got > 4<<20 {
+			t.Errorf("the buffers have %d bytes, want up to 4 MiB", got)
+		}
+		commitAll(t, logs, "last")
+		s.work.Wait()
+		if ends := endsAfterPowerCut(t, c, 100); slices.Min(ends) != 4 {
+			t.Errorf("got the ends %v, want 4", ends)
+		}
+		for _, l := range logs {
+			must(t, s.Delete(l.tp, l.id))
+		}
+		if got := s.writeBuffers.used(); got != 0 {
+			t.Errorf("deleted logs hold %d bytes", got)
+		}
+	})
+}
+
+func TestBufferedLogsNeedFewDescriptors(t *testing.T) {
+	withBuffers(t, 300, func(r *bufferRun) {
+		r.runBudget()
+		r.s.files.trim()
+		for range 3 {
+			commitAll(r.T, r.logs, "buffered")
+			time.Sleep(bufferTime)
+		}
+		if n := r.s.files.n.Load(); n > 16 {
+			r.Errorf("%d files are open, want up to 16", n)
+		}
+		r.s.releaseWAL()
+		if n := r.s.files.n.Load(); n > 17 || r.onlyInMemory() > 0 {
+			r.Errorf("after a release, %d files are open and lack %d bytes", n, r.onlyInMemory())
+		}
+	}, func(o *Options) { o.MaxOpenSegments, o.OpenSegmentsHardLimit = 16, 64 })
+}
+
+// Linux may report a failed write only to a descriptor that was open at the time.
+func TestFileStaysOpenFromItsBuffersWriteToItsSync(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		r.runBudget()
+		commitAll(r.T, r.logs, "buffered")
+		seg := r.logs[0].last()
+		if !seg.closeIdle() {
+			r.Error("the file cannot be closed, although it has got no write")
+		}
+		time.Sleep(2 * bufferTime)
+		if r.onlyInMemory() > 0 || seg.closeIdle() {
+			r.Errorf("the file lacks %d bytes, or was closed before its sync", r.onlyInMemory())
+		}
+		r.s.releaseWAL()
+		if !seg.closeIdle() {
+			r.Error("the file cannot be closed after its sync")
+		}
+	})
+}
+
+func TestBufferedLogsDoNotHideThoseThatHoldDescriptors(t *testing.T) {
+	withBuffers(t, 300, func(r *bufferRun) {
+		commitAll(r.T, r.logs[:200], "buffered")
+		r.s.files.trim()
+		c := alwaysConfig()
+		c.Flush = storage.FlushInterval
+		for _, l := range r.logs[200:] {
+			l.Configure(c)
+		}
+		appendToAll(r.T, r.logs[200:], "written at once")
+		if n := r.s.files.n.Load(); n > 33 {
+			r.Errorf("%d files are open, want up to 33", n)
+		}
+	}, func(o *Options) { o.MaxOpenSegments, o.OpenSegmentsHardLimit = 16, 32 })
+}
+
+// A record without a timestamp is as old as its file, whose last write may come much later.
+func TestAgeOfASegmentIsThatOfItsLastAppend(t *testing.T) {
+	withBuffers(t, 1, func(r *bufferRun) {
+		time.Sleep(time.Hour)
+		commitAll(r.T, r.logs, "buffered")
+		appended := time.Now()
+		for range 2 {
+			if got, err := r.logs[0].last().modTime(); err != nil || !got.Equal(appended) {
+				r.Errorf("got %v and %v, want %v", got, err, appended)
+			}
+			time.Sleep(time.Minute)
+			must(r, r.logs[0].Sync(context.Background()))
+			r.s.releaseWAL()
+		}
+	})
+}
+
+// writeBuffers gives the files, unsynced, what the logs have buffered.
+func writeBuffers(t *testing.T, s *Store) {
+	t.Helper()
+	resume, err := s.WriteThrough()
+	resume()
+	must(t, err)
+}
