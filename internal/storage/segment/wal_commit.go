@@ -39,10 +39,11 @@ const (
 // groupCommit commits the small appends of all logs through the WAL, one group at a time. A group never
 // waits for more logs.
 type groupCommit struct {
-	store    *Store
-	wal      *wal.Writer  // nil if there is none
-	took     atomic.Int64 // the time of the last group, or 0
-	warnings limit.LogLimiter
+	store     *Store
+	wal       *wal.Writer  // nil if there is none
+	took      atomic.Int64 // the time of the last group, or 0
+	preparing atomic.Bool
+	warnings  limit.LogLimiter
 
 	// These belong to the goroutine that has set writing.
 	group   wal.Group
@@ -244,6 +245,7 @@ func (g *groupCommit) commit() {
 		}
 		return
 	}
+	g.prepareFile()
 	s.metrics.syncTime.Observe(took.Seconds())
 	s.metrics.syncedTogether.Add(float64(len(g.commits)))
 	if took > slowCommit {
@@ -257,6 +259,24 @@ func (g *groupCommit) commit() {
 		l.commit.finish(l, nil)
 		l.writeCopied(c.to)
 	}
+}
+
+// prepareFile lets a busy WAL get its next file in the background. On a disk that tenants compete for, the
+// zeros would delay more commits than they speed up.
+func (g *groupCommit) prepareFile() {
+	stop := func() bool { return g.store.isContended() || g.store.isClosing() }
+	if g.preparing.Load() || !g.wal.WantsFile() || stop() {
+		return
+	}
+	g.preparing.Store(true)
+	g.store.spawn(func() {
+		if err := g.wal.Prepare(stop); err != nil {
+			g.warn(err)
+			time.AfterFunc(time.Second, func() { g.preparing.Store(false) }) // or each commit would try
+			return
+		}
+		g.preparing.Store(false)
+	})
 }
 
 // warn reports a failure of the WAL. No record is lost by it.

@@ -493,3 +493,25 @@ func TestLargeCommitDoesNotWaitForEarlierCopies(t *testing.T) {
 		d.atMost("its commit", time.Since(start), 25*time.Millisecond) // 8 MB take 133 ms
 	})
 }
+
+func TestBusyWALIsPreparedInTheBackground(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		o := alwaysOptions(c)
+		o.WALBytes = 64 << 20
+		s := openStore(t, o)
+		defer stop(t, s)
+		logs := openSynced(t, s, 1, alwaysConfig())
+		for commits, want := range []int{1, 2} {
+			for range 10 + 60*commits {
+				commitAll(t, logs, strings.Repeat("x", 16<<10))
+			}
+			synctest.Wait()
+			names, err := c.ReadDir(walDir("/data"))
+			must(t, err)
+			if got := strings.Count(strings.Join(names, " "), ".wal"); got < want || commits == 0 && got > want {
+				t.Errorf("got the files %q, want %d of the WAL", names, want)
+			}
+		}
+	})
+}

@@ -69,13 +69,15 @@ type Writer struct {
 	// Only Commit uses these.
 	sequence, previous uint64
 
-	mu      sync.Mutex // never held during I/O
-	all     []*file
-	used    []*file // those with groups that are not released, the oldest first
-	free    []*file
-	starved bool        // the last commit has found no file
-	copied  int64       // what a replay of the groups in used needs
-	logs    map[Log]int // the number of files in used that need each log
+	mu       sync.Mutex // never held during I/O
+	all      []*file
+	creating []*file // not yet in all
+	busy     bool    // the last group was small, and not among the first of its file
+	used     []*file // those with groups that are not released, the oldest first
+	free     []*file
+	starved  bool        // the last commit has found no file
+	copied   int64       // what a replay of the groups in used needs
+	logs     map[Log]int // the number of files in used that need each log
 }
 
 // file belongs to Commit while writing is set, and to Release once it is closed and not written.
@@ -111,21 +113,26 @@ func (w *Writer) Commit(g *Group) error {
 	}
 	w.sequence++
 	f := w.begin(g)
-	if f == nil {
-		if err := w.grow(); err != nil {
+	for f == nil { // CheckFiles can take the new file away
+		if err := w.grow(nil); err != nil {
 			return err
 		}
 		f = w.begin(g)
 	}
 	ahead := int64(min(w.sequence*blockSize, maxZerosAhead)) // a broker that hardly writes needs few
-	err := f.append(g.encode(groupHeader{f.salt, w.sequence, w.previous}), min(f.pos+ahead, w.fileBytes))
+	blocks := g.encode(groupHeader{f.salt, w.sequence, w.previous})
+	err := f.append(blocks, min(f.pos+ahead, w.fileBytes))
 	if err == nil {
 		w.previous = w.sequence
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f.writing = false
-	f.closed = f.closed || err != nil || f.pos >= w.fileBytes
+	isSmall := len(blocks) < smallGroupBytes
+	w.busy = isSmall && f.pos >= busyBytes
+	// The next small group would extend this file, although a prepared one is free.
+	isSpent := isSmall && f.pos+int64(len(blocks)) > f.size && slices.ContainsFunc(w.free, w.isWhole)
+	f.closed = f.closed || err != nil || f.pos >= w.fileBytes || isSpent
 	return err
 }
 
@@ -161,23 +168,6 @@ func (w *Writer) begin(g *Group) *file {
 		f.needs[n.log] = n.next
 	}
 	return f
-}
-
-// grow adds a free file.
-func (w *Writer) grow() error {
-	number := len(w.all) // only this goroutine changes it
-	if number >= w.maxFiles || w.o.Allocate(w.fileBytes) != nil {
-		return ErrFull
-	}
-	f := &file{name: path.Join(w.o.Dir, fileName(w.o.Epoch, number)), needs: map[Log]int64{}}
-	if err := w.create(f); err != nil {
-		return err
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.all = append(w.all, f)
-	w.free = append(w.free, f)
-	return nil
 }
 
 // create durably gives f an empty file.
@@ -218,11 +208,9 @@ func (f *file) append(blocks []byte, limit int64) error {
 	end := f.pos + int64(len(blocks))
 	size := max(f.size, end)
 	if end > f.size && len(blocks) < smallGroupBytes {
-		for size+int64(len(zeros)) <= limit {
-			if _, err := f.WriteAt(zeros[:], size); err != nil {
-				return err
-			}
-			size += int64(len(zeros))
+		var err error
+		if size, err = f.writeZeros(size, limit); err != nil {
+			return err
 		}
 	}
 	if err := f.Sync(); err != nil {
