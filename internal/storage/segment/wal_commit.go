@@ -19,10 +19,15 @@ const (
 	// which a second copy would double.
 	maxCopyBytes = 64 << 10
 
-	// A group takes no further round of commits from groupBytes on. Every tenant has one commit in
+	// A group takes no further round of commits once it is full. Every tenant has one commit in
 	// the first round, unless that alone reaches maxRoundBytes.
-	groupBytes    = 256 << 10
-	maxRoundBytes = 512 << 10
+	maxRoundBytes = 900 << 10
+
+	// A group is full at what the disk writes in groupTime, within these bounds. Larger groups need fewer
+	// flushes, but a quiet tenant waits for up to two of them.
+	groupTime     = 4 * time.Millisecond
+	minGroupBytes = 256 << 10
+	maxGroupBytes = 832 << 10
 
 	// commitDelay is how long a commit stays queued if no one waits for any. The other partitions of its
 	// request thus get into the same group. On a slow disk it stays for half a group's time, up to maxCommitDelay,
@@ -48,6 +53,7 @@ type groupCommit struct {
 	// These belong to the goroutine that has set writing.
 	group   wal.Group
 	commits []copiedCommit
+	fullAt  int // bytes; 0 until a group has had minGroupBytes
 
 	mu       sync.Mutex
 	writing  bool
@@ -139,7 +145,7 @@ func (g *groupCommit) writeGroup() (more bool) {
 		var l *Log
 		if len(g.internal) > 0 {
 			l, g.internal = g.internal[0], g.internal[1:]
-		} else if g.waiting.Tenants() > 0 && (unserved > 0 || g.group.Len() < groupBytes) {
+		} else if g.waiting.Tenants() > 0 && (unserved > 0 || g.group.Len() < max(g.fullAt, minGroupBytes)) {
 			l = g.waiting.Pop()
 			unserved--
 		} else {
@@ -237,6 +243,9 @@ func (g *groupCommit) commit() {
 	err := g.wal.Commit(&g.group)
 	took := time.Since(start)
 	g.took.Store(max(int64(took), 1))
+	if size := g.group.Len(); size >= minGroupBytes {
+		g.fullAt = int(min(int64(size)*int64(groupTime)/g.took.Load(), maxGroupBytes))
+	}
 	s.releaseIfShort()
 	if err != nil {
 		g.warn(err)

@@ -515,3 +515,21 @@ func TestBusyWALIsPreparedInTheBackground(t *testing.T) {
 		}
 	})
 }
+
+func TestGroupsAreSmallerOnASlowDisk(t *testing.T) {
+	for syncTime, want := range map[time.Duration]int{time.Millisecond: maxGroupBytes, 20 * time.Millisecond: minGroupBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := &hookFS{FS: vfs.Memory()}
+			s := openStore(t, alwaysOptions(disk))
+			defer stop(t, s)
+			logs := openSynced(t, s, 100, alwaysConfig())
+			commitAll(t, logs, strings.Repeat("x", 30_000)) // the spare files grow
+			disk.set(slowSyncs(syncTime))
+			commitAll(t, logs, strings.Repeat("x", 30_000))
+			synctest.Wait()
+			if got := max(s.groups.fullAt, minGroupBytes); got != want {
+				t.Errorf("with syncs of %v: a group is full at %d bytes, want %d", syncTime, got, want)
+			}
+		})
+	}
+}

@@ -18,13 +18,13 @@ func TestReleaseSyncsMoreLogsAtOnceOnlyIfItMust(t *testing.T) {
 	}{
 		"at leisure":     {time.Millisecond, 1, 1},
 		"on a slow disk": {time.Second, 1, flushConcurrency},
-		"out of space":   {time.Second, 30, 32},
+		"out of space":   {time.Second, 60, 32},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				disk := &hookFS{FS: vfs.Memory()}
 				o := alwaysOptions(disk)
-				o.WALBytes = 4 << 20
+				o.WALBytes = 8 << 20
 				s := openStore(t, o)
 				defer stop(t, s)
 				logs := openSynced(t, s, 100, alwaysConfig())

@@ -19,7 +19,7 @@ const (
 	entryHeaderSize = 42 // without the topic
 
 	// MaxGroupBytes bounds Group.Len.
-	MaxGroupBytes = 640 << 10
+	MaxGroupBytes = 1 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

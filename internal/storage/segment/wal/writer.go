@@ -19,7 +19,7 @@ const (
 	MaxBytes = 128 << 20
 
 	maxFiles     = 16
-	minFileBytes = 1 << 20 // unless that leaves fewer than two files
+	minFileBytes = 2 * MaxGroupBytes // unless that leaves fewer than two files
 
 	// A group below smallGroupBytes that extends its file adds up to maxZerosAhead. For a larger one, the
 	// zeros would cost the disk more than the metadata does.
