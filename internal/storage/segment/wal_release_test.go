@@ -56,3 +56,30 @@ func TestReleaseSyncsMoreLogsAtOnceOnlyIfItMust(t *testing.T) {
 		})
 	}
 }
+
+func TestReleaseThatIsBehindSyncsAFewLogsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &hookFS{FS: vfs.Memory()}
+		o := alwaysOptions(disk)
+		o.WALBytes = 8 << 20 // four files
+		s := openStore(t, o)
+		defer stop(t, s)
+		logs := openSynced(t, s, 30, alwaysConfig())
+		s.releaseWAL()
+		s.releasing.Lock() // no release begins
+		for s.groups.wal.Fill() <= releaseFrom {
+			commitAll(t, logs, strings.Repeat("x", 1000))
+		}
+		s.releasing.Unlock()
+		disk.set(func(op, name string) {
+			if op == "sync" && strings.HasSuffix(name, logSuffix) {
+				time.Sleep(time.Millisecond)
+			}
+		})
+		start := time.Now()
+		s.releaseWAL()
+		if got, want := time.Since(start), 30/behindSyncs*time.Millisecond; got != want {
+			t.Errorf("the release has taken %v, want %v", got, want)
+		}
+	})
+}
