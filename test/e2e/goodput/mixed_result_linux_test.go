@@ -129,6 +129,10 @@ func (r *mixedResult) log(t *testing.T) {
 
 // wantNoWorseThan allows the copies that any fleet may have, and twice the p99, which varies that much between runs.
 func (r *mixedResult) wantNoWorseThan(t *testing.T, release *mixedResult) {
+	// The backfill gets what the others leave of the CPU, so it shows any cost that a change adds to each batch.
+	if least := release.busyBatches * 3 / 4; r.busyBatches < least {
+		t.Errorf("the backfill wrote %.0f batches, want at least %.0f, three quarters of the release's", r.busyBatches, least)
+	}
 	for _, got := range r.rows {
 		before := release.row(got.name)
 		if got.missing > before.missing {
