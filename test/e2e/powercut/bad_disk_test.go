@@ -153,18 +153,20 @@ func (n *node) writeGroupsAndCut() (tp *topic, wal string, end int64) {
 	return tp, wal, end
 }
 
-// leaveRoomInWAL writes until the only file of the write-ahead log has a block behind its last group. It
+// leaveRoomInWAL writes until the newest file of the write-ahead log has a block behind its last group. It
 // returns the file, and the position of that block.
 func (tp *topic) leaveRoomInWAL() (wal string, end int64) {
 	t := tp.n.t
 	harness.Eventually(t, func() error {
-		files := tp.n.files("wal/*.wal")
-		if len(files) != 1 {
-			t.Fatalf("got the files %q, want one", files)
+		var content, newest []byte
+		for _, name := range tp.n.files("wal/*.wal") {
+			data, err := os.ReadFile(name)
+			harness.Must(t, err)
+			const sequenceAt = slowdisk.BlockBytes + 16 // of the first group; a prepared file has zeros there
+			if len(data) > sequenceAt && bytes.Compare(data[sequenceAt:][:8], newest) > 0 {
+				wal, content, newest = name, data, data[sequenceAt:][:8]
+			}
 		}
-		wal = files[0]
-		content, err := os.ReadFile(wal)
-		harness.Must(t, err)
 		used := int64(len(bytes.TrimRight(content, "\x00")))
 		end = (used + slowdisk.BlockBytes - 1) / slowdisk.BlockBytes * slowdisk.BlockBytes
 		if end < int64(len(content)) {
