@@ -235,6 +235,9 @@ func TestBuffersFitAVolumeThatAnotherProgramHasFilled(t *testing.T) {
 			withBuffers(t, 150, func(r *bufferRun) {
 				commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
 				want := values(r, r.logs[0], 0)
+				if got := r.onlyInMemory(); got <= spareStep {
+					r.Fatalf("the buffers have %d bytes, want more than the first steps hold", got)
+				}
 				r.fs.Fill()
 				end(r)
 				after := r.fs.AfterKill()
