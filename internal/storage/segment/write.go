@@ -51,23 +51,32 @@ func (l *Log) writeDirectly(seg *segment, b record.Batch, cfg *storage.Config) e
 		return err
 	}
 	defer seg.release()
-	n, err := file.WriteAt(b, seg.size.Load())
+	_, err = file.WriteAt(b, seg.size.Load())
 	if err == nil && cfg.Flush != storage.FlushOS {
 		seg.pin(true)
 	}
-	if err != nil && n > 0 {
-		if truncateErr := file.Truncate(seg.size.Load()); truncateErr != nil {
+	if err != nil {
+		if truncateErr := undoWrite(file, seg.size.Load()); truncateErr != nil {
 			return l.failPermanently("truncate", errors.Join(err, truncateErr))
 		}
 	}
 	return err
 }
 
+// undoWrite gives a file the size that it had before a failed write. The result of that write does not say whether
+// it has grown, because os.File.WriteAt reports 0 bytes if the disk fills in the middle.
+func undoWrite(file *segmentFile, size int64) error {
+	if got, err := file.Size(); err == nil && got <= size {
+		return nil
+	}
+	return file.Truncate(size)
+}
+
 // writeBuffer writes the batches that are only in the segment's buffer to its file. The buffer keeps those
 // that still await their commit. seg may be nil. The caller holds mu.
 //
 // After a failure, the buffer and the WAL keep the batches, and the log rejects appends until a write succeeds.
-// The file may then end with a part of them, which that write or a replay completes.
+// If the file still ends with a part of them, that write or a replay completes it.
 func (l *Log) writeBuffer(seg *segment) error {
 	if seg == nil || seg.buffer.Load() == nil {
 		return nil
@@ -97,7 +106,11 @@ func (l *Log) writeUnwritten(seg *segment, b *writeBuffer) error {
 	seg.pin(true)
 	from := len(b.bytes()) - b.unwritten
 	return l.store.spare.lendToBuffer(int64(b.unwritten), func() error {
-		_, err := file.WriteAt(b.bytes()[from:], b.start+int64(from))
+		pos := b.start + int64(from)
+		_, err := file.WriteAt(b.bytes()[from:], pos)
+		if err != nil {
+			_ = undoWrite(file, pos) // or a recovery would save the part of an unacknowledged batch as damage
+		}
 		return err
 	})
 }
