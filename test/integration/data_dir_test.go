@@ -253,6 +253,9 @@ func TestFailedStartChangesNoPartition(t *testing.T) {
 		end(d)
 		d.run("echo torn >>orders-0/" + firstSegment + "; printf xxxx | dd bs=1 seek=70 conv=notrunc of=" + metadataSegment)
 		files, wal := d.files("orders-0"), d.files("wal")
+		if _, killed := wal["0-0.wal"]; killed {
+			delete(wal, "spare") // a recovery first frees that space
+		}
 		if _, bad := errors.AsType[*broker.BadFile](startError(t, withDataDir(d.dir))); !bad {
 			t.Error("the broker has accepted a corrupt metadata log")
 		}
