@@ -22,6 +22,11 @@ const (
 	// A wrong guess delays one request by one commit, so with 64 it affects fewer than one in a hundred.
 	loneRequests = 64
 
+	// Looking for an overlap takes a system call. After that many lone requests, only one in peekInterval makes it,
+	// and any that has waited longer than shortWait. A client that begins to overlap thus loses less than 35 ms.
+	peekInterval = 8
+	shortWait    = 5 * time.Millisecond
+
 	// A pipeline with usualInFlight responses is full once their requests have maxPipelinedBytes. The disk must
 	// write those, so with more, others wait longer beside a backfill. With less, a producer gets less than
 	// 130 MB/s from syncs of 30 ms.
@@ -35,6 +40,7 @@ type pipeline struct {
 	// Owned by the connection's goroutine.
 	key         kafka.APIKey // of all queued responses
 	overlapping int          // positive while the client is expected to overlap its requests
+	loneWaits   int          // in place, since one has found an overlap
 
 	mu           sync.Mutex
 	first, last  *queued // first is being sent
@@ -106,10 +112,17 @@ func (p *pipeline) observe(c *conn) {
 }
 
 // waitedInPlace is called before such a response is written, when any input is a request that overlaps.
-func (p *pipeline) waitedInPlace(c *conn) {
-	if p.overlapping == 0 && c.raw.HasInput() {
+func (p *pipeline) waitedInPlace(c *conn, took time.Duration) {
+	if p.overlapping == 0 && p.isPeekDue(took) && c.raw.HasInput() {
 		p.overlapping = loneRequests
+		p.loneWaits = 0
 	}
+}
+
+// isPeekDue counts a wait in place.
+func (p *pipeline) isPeekDue(took time.Duration) bool {
+	p.loneWaits++
+	return p.loneWaits <= loneRequests || p.loneWaits%peekInterval == 0 || took >= shortWait
 }
 
 // add appends d to the queue. The caller holds mu.

@@ -469,3 +469,18 @@ func TestMuteStartsAfterPipelinedResponse(t *testing.T) {
 		c.receive()
 	})
 }
+
+func TestLoneClientIsPeekedAtRarelyUnlessItsWaitsAreLong(t *testing.T) {
+	for took, want := range map[time.Duration]int{time.Millisecond: loneRequests + 800/peekInterval, shortWait: loneRequests + 800} {
+		var p pipeline
+		peeks := 0
+		for range loneRequests + 800 {
+			if p.isPeekDue(took) {
+				peeks++
+			}
+		}
+		if peeks != want {
+			t.Errorf("with waits of %v: got %d peeks, want %d", took, peeks, want)
+		}
+	}
+}
