@@ -503,8 +503,8 @@ func TestBusyWALIsPreparedInTheBackground(t *testing.T) {
 		defer stop(t, s)
 		logs := openSynced(t, s, 1, alwaysConfig())
 		for commits, want := range []int{1, 2} {
-			for range 10 + 60*commits {
-				commitAll(t, logs, strings.Repeat("x", 16<<10))
+			for range 10 + 300*commits {
+				commitAll(t, logs, "x")
 			}
 			synctest.Wait()
 			names, err := c.ReadDir(walDir("/data"))

@@ -42,6 +42,7 @@
 // # Speed
 //
 // Files are reused, because a sync of blocks that have been written before changes no metadata. That
-// takes one operation of the disk instead of three or more. For the same reason, the files of a busy WAL are
-// filled with zeros in the background (prepare.go). Until then, a small group writes zeros ahead of itself.
+// takes one operation of the disk instead of three or more. While a file grows, a small group writes
+// zeros ahead of itself for the same reason. If there are many tiny groups, the next file gets its zeros
+// in the background instead (prepare.go).
 package wal

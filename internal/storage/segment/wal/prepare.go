@@ -10,6 +10,10 @@ const (
 	// A WAL is busy once a file has busyBytes of groups. A quieter one is released first, and stays small.
 	busyBytes = 1 << 20
 
+	// Files are prepared only if their groups average at most tinyGroupBytes. Larger ones use up the zeros so fast that
+	// over one commit in a hundred would meet a step, and on a cloud volume that takes longer than zeros of its own.
+	tinyGroupBytes = 2 * blockSize
+
 	// Prepare syncs after each step, and a commit may wait for one. A step is what the disk writes in stepTime, and at
 	// least maxZerosAhead. With steps of 1 MiB, one commit in a hundred would wait, even on a fast disk.
 	stepTime = 10 * time.Millisecond

@@ -20,34 +20,34 @@ func newBusyWriter(t *testing.T, c *vfs.Crash) (w *Writer, l *fakeLog, copies []
 	w.maxFiles, w.fileBytes = 3, 2*busyBytes
 	l = &fakeLog{}
 	for !w.WantsFile() {
-		if l.next*16<<10 > busyBytes {
+		if l.next*blockSize > busyBytes {
 			t.Fatal("a busy WAL wants no file")
 		}
 		copies = append(copies, commitSmall(t, w, l))
 	}
-	if got := l.next * 20 << 10; got < busyBytes-blockSize {
+	if got := l.next * blockSize; got < busyBytes-blockSize {
 		t.Fatalf("the WAL wants a file after %d bytes, want %d", got, busyBytes)
 	}
 	return w, l, copies
 }
 
-// commitSmall commits a group of five blocks.
+// commitSmall commits a group of one block.
 func commitSmall(t *testing.T, w *Writer, l *fakeLog) string {
 	t.Helper()
-	must(t, commit(w, l, bytes.Repeat([]byte("x"), 16<<10)))
+	must(t, commit(w, l, bytes.Repeat([]byte("x"), 100)))
 	return fmt.Sprintf("%d xxxxxx", l.next-1)
 }
 
 func TestCommitsWriteNoZerosOnceFilesArePrepared(t *testing.T) {
 	c := vfs.NewCrash("/wal")
 	w, l, copies := newBusyWriter(t, c)
-	for range 200 { // they reach the third file
+	for range 1000 { // they reach the third file
 		if w.WantsFile() {
 			must(t, w.Prepare(never))
 		}
 		before := len(c.Calls())
 		copies = append(copies, commitSmall(t, w, l))
-		if calls := c.Calls()[before:]; len(calls) != 2 && l.next > 60 {
+		if calls := c.Calls()[before:]; len(calls) != 2 && l.next > 400 {
 			t.Fatalf("commit %d: got the calls %q, want a write and a sync", l.next, calls)
 		}
 	}
@@ -95,4 +95,15 @@ func TestFileWithoutItsZerosStillTakesGroups(t *testing.T) {
 	c.Fail(nil)
 	w.Seal()
 	want(t, c, append(copies, commitSmall(t, w, l))...)
+}
+
+func TestLargerGroupsWriteTheirOwnZeros(t *testing.T) {
+	allow := func(int64) error { return nil }
+	w, l := NewWriter(Options{FS: vfs.NewCrash("/wal"), Dir: "/wal", MaxBytes: MaxBytes, Allocate: allow, Hold: allow}), &fakeLog{}
+	for i := range 2 * busyBytes / (16 << 10) {
+		must(t, commit(w, l, make([]byte, []int{100, 32 << 10}[i%2])))
+		if w.WantsFile() {
+			t.Fatalf("the WAL wants a file after %d groups", i+1)
+		}
+	}
 }

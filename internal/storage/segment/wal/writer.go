@@ -72,7 +72,7 @@ type Writer struct {
 	mu       sync.Mutex // never held during I/O
 	all      []*file
 	creating []*file // not yet in all
-	busy     bool    // the last group was small, and not among the first of its file
+	busy     bool    // the file of the last group has many, and they are tiny
 	used     []*file // those with groups that are not released, the oldest first
 	free     []*file
 	starved  bool        // the last commit has found no file
@@ -83,10 +83,11 @@ type Writer struct {
 // file belongs to Commit while writing is set, and to Release once it is closed and not written.
 type file struct {
 	vfs.File
-	name string
-	salt uint64
-	pos  int64 // of the next group
-	size int64 // bytes that have been written once
+	name   string
+	salt   uint64
+	pos    int64 // of the next group
+	size   int64 // bytes that have been written once
+	groups int64 // before pos
 
 	// Guarded by Writer.mu.
 	needs   map[Log]int64
@@ -129,7 +130,8 @@ func (w *Writer) Commit(g *Group) error {
 	defer w.mu.Unlock()
 	f.writing = false
 	isSmall := len(blocks) < smallGroupBytes
-	w.busy = isSmall && f.pos >= busyBytes
+	f.groups++
+	w.busy = f.pos >= busyBytes && f.pos <= f.groups*tinyGroupBytes
 	// The next small group would extend this file, although a prepared one is free.
 	isSpent := isSmall && f.pos+int64(len(blocks)) > f.size && slices.ContainsFunc(w.free, w.isWhole)
 	f.closed = f.closed || err != nil || f.pos >= w.fileBytes || isSpent
@@ -193,7 +195,7 @@ func (w *Writer) create(f *file) error {
 // reset durably invalidates the file's groups.
 func (f *file) reset(released uint64) error {
 	f.salt = rand.Uint64()
-	f.pos = blockSize
+	f.pos, f.groups = blockSize, 0
 	if _, err := f.WriteAt(fileHeader{f.salt, released}.encode(), 0); err != nil {
 		return err
 	}
