@@ -72,18 +72,16 @@ func writeSteadily(t *testing.T, to target, user string) (stop func(from, until 
 }
 
 // runFastFleet starts 200 producers of another tenant, and returns when their buffers have had time to grow.
-// Their topic stays small if the broker checks its retention often.
-func runFastFleet(t *testing.T, to target) (stop func()) {
+// Their topic stays small if the broker checks its retention often. stop returns their first error.
+func runFastFleet(t *testing.T, to target) (stop func() error) {
 	load := container.StartLoad(t, to.plain, nil, container.Clients{
 		ID: container.Busy, Connections: 200, Batch: container.Batch(t, "none", 900, 925),
 		Configs: map[string]string{"segment.bytes": "67108864", "retention.bytes": "67108864", "file.delete.delay.ms": "0"},
 	})
 	load.Measure(3 * time.Second)
-	return func() {
-		if r := load.Measure(0)[container.Busy]; r.Err != nil {
-			t.Errorf("the fast fleet: %v", r.Err)
-		}
-		load.Stop()
+	return func() error {
+		defer load.Stop()
+		return load.Measure(0)[container.Busy].Err
 	}
 }
 

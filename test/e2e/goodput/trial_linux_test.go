@@ -106,7 +106,12 @@ func (x trial) run(t *testing.T, binary string) result {
 	stopFast := func() {}
 	switch x.neighbor {
 	case fast:
-		stopFast = runFastFleet(t, to)
+		stop := runFastFleet(t, to)
+		stopFast = func() {
+			if err := stop(); err != nil && binary != kafka { // Kafka can run out of memory, which its row shows
+				t.Errorf("the fast fleet: %v", err)
+			}
+		}
 	case steady:
 		stopFast = runSteadyProducers(t, to, application)
 	}
