@@ -8,16 +8,17 @@ import (
 	"kaasd/test/harness"
 )
 
-// The previous release leaves as much in its write-ahead log as it ever does, and is in the middle of freeing it.
+// The previous release has written as much as makes it free its write-ahead log.
 func TestUpgradeAfterACutWithAFullWAL(t *testing.T) {
 	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
 		n := startNode(t, harness.Release(t, harness.Releases[harness.NewestRelease]), mountSmallVolume(t, kind))
 		tp := n.createTopic("wide", 200, nil)
-		for n.bytesOf("wal/*.wal") < smallWALBytes*5/8 {
-			if tp.requests > 1000 {
-				t.Fatalf("the write-ahead log stays at %d bytes", n.bytesOf("wal/*.wal"))
-			}
+		// A release begins once half of the files are used, and they are not filled to their ends.
+		for range smallWALBytes / 2 / (200 * 1000) {
 			tp.write(1000)
+		}
+		if got := n.bytesOf("wal/*.wal"); got < smallWALBytes/4 {
+			t.Fatalf("the write-ahead log has only %d bytes", got)
 		}
 		const offset = 17
 		harness.Must(t, commitOffset(n.dial(), "readers", tp.name, offset))
