@@ -484,3 +484,49 @@ func TestLoneClientIsPeekedAtRarelyUnlessItsWaitsAreLong(t *testing.T) {
 		}
 	}
 }
+
+func TestClientThatBeginsToOverlapIsNoticedAfterOneLongWait(t *testing.T) {
+	var r *testServer
+	type state struct {
+		loneWaits int
+		pipelined bool
+	}
+	states, commit := make(chan state), make(chan struct{})
+	r = start(t, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		p := &r.connections()[0].pipeline
+		var done atomic.Bool
+		loneWaits := p.loneWaits // this goroutine owns it
+		return Response{Payload: constant(framed(nil)), Ready: done.Load, Wait: func(context.Context) error {
+			states <- state{loneWaits, p.pending()}
+			<-commit
+			done.Store(true)
+			return nil
+		}}, nil
+	}})
+	c := r.dial()
+	finish := func() {
+		commit <- struct{}{}
+		c.receive()
+	}
+	// After these, the count alone does not make the next wait peek.
+	const lone = loneRequests + peekInterval
+	for i := range lone + 1 {
+		c.send(produceFrame("lone"))
+		if got, want := <-states, (state{loneWaits: i}); got != want {
+			t.Fatalf("request %d: got %+v, want %+v", i, got, want)
+		}
+		if i < lone {
+			finish()
+		}
+	}
+	c.send(produceFrame("overlaps"))
+	for !r.connections()[0].raw.HasInput() {
+		runtime.Gosched()
+	}
+	time.Sleep(shortWait)
+	finish()
+	if got, want := <-states, (state{pipelined: true}); got != want {
+		t.Errorf("after a long wait with an overlap: got %+v, want %+v", got, want)
+	}
+	finish()
+}
