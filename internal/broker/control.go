@@ -32,7 +32,8 @@ func (b *Broker) EnableControl(operations map[string]control.Handler) {
 			resume, err := store.WriteThrough()
 			defer resume()
 			if err != nil {
-				return fmt.Errorf("write the newest records to their files: %w", err)
+				const remedy = "if the volume stays unwritable, stop the broker and copy its whole directory, including wal"
+				return fmt.Errorf("write the newest records to their files: %w (%s)", err, remedy)
 			}
 			return serve(ctx, c)
 		}

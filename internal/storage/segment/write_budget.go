@@ -163,8 +163,19 @@ func (s *Store) WriteThrough() (resume func(), err error) {
 			_ = l.syncUnconfirmed(true) // so that its file can be closed; emptyBuffer returns the error
 		}
 		l.mu.Lock()
-		err = errors.Join(err, l.emptyBuffer())
+		err = errors.Join(err, l.emptyBuffer(), l.writeOfflineBuffer())
 		l.mu.Unlock()
 	}
 	return func() { s.writeBuffers.holds.Add(-1) }, err
+}
+
+// writeOfflineBuffer writes the buffer of an offline log, which emptyBuffer skips. The WAL may have committed its
+// batches during the sync that then failed. A file that another program has removed or replaced is left alone:
+// that loss has been reported, and must not prevent the backup of other logs. The caller holds mu.
+func (l *Log) writeOfflineBuffer() error {
+	seg := l.last()
+	if l.failed.Load() == nil || l.deleted.Load() || seg == nil || seg.fileSize() == seg.size.Load() || seg.checkFile() != nil {
+		return nil
+	}
+	return l.writeBuffer(seg)
 }

@@ -217,6 +217,54 @@ func TestFailedWriteKeepsTheBufferAndItsCopies(t *testing.T) {
 	}
 }
 
+func TestBackupHasWhatWasAcknowledgedDuringAFailedSync(t *testing.T) {
+	for _, writeErr := range []error{nil, errInjected} {
+		synctest.Test(t, func(t *testing.T) {
+			c := vfs.NewCrash("/data")
+			fsys := &hookFS{FS: c}
+			r := &bufferRun{T: t, fs: c, s: openStore(t, alwaysOptions(fsys))}
+			r.logs = openSynced(t, r.s, 1, alwaysConfig())
+			commitAll(t, r.logs, "before the sync")
+			failCalls(c, "sync orders-0/", errInjected)
+			fsys.set(func(op, name string) {
+				if op == "sync" && strings.HasSuffix(name, logSuffix) {
+					commitAll(t, r.logs, "during the sync")
+				}
+			})
+			if err := r.logs[0].sync(true); err == nil || r.onlyInMemory() == 0 {
+				t.Fatalf("got %v and %d buffered bytes, want a failed sync and some", err, r.onlyInMemory())
+			}
+			failCalls(c, "write orders-0/", writeErr)
+
+			resume, err := r.s.WriteThrough()
+			defer resume()
+			if lacking := r.onlyInMemory(); !errors.Is(err, writeErr) || err == nil && lacking > 0 {
+				t.Errorf("got %v, and the file lacks %d bytes; want %v", err, lacking, writeErr)
+			}
+			r.wantAfterRestart(c.AfterKill(), []string{"first", "before the sync", "during the sync"})
+		})
+	}
+}
+
+func TestBackupLeavesTheFileOfAnotherProgramAlone(t *testing.T) {
+	withBuffers(t, 2, func(r *bufferRun) {
+		commitAll(r.T, r.logs, "buffered")
+		name := r.logs[0].last().logPath
+		must(r, r.fs.Remove(name))
+		r.s.checkFiles()
+		must(r, vfs.WriteFile(r.fs, name, []byte("foreign")))
+
+		resume, err := r.s.WriteThrough()
+		defer resume()
+		must(r, err)
+		data, err := vfs.ReadFile(r.fs, name, 1<<20)
+		must(r, err)
+		if other := r.logs[1].last(); string(data) != "foreign" || other.fileSize() < other.size.Load() {
+			r.Errorf("got %q in the file, and %d of the other log's %d bytes", data, other.fileSize(), other.size.Load())
+		}
+	})
+}
+
 func TestBuffersFitAVolumeThatAnotherProgramHasFilled(t *testing.T) {
 	for name, end := range map[string]func(*bufferRun){
 		"kill": func(*bufferRun) {},
