@@ -246,21 +246,23 @@ func TestBackupHasWhatWasAcknowledgedDuringAFailedSync(t *testing.T) {
 	}
 }
 
-func TestBackupLeavesTheFileOfAnotherProgramAlone(t *testing.T) {
+func TestBackupSkipsAFileThatAnotherProgramHasEmptied(t *testing.T) {
 	withBuffers(t, 2, func(r *bufferRun) {
 		commitAll(r.T, r.logs, "buffered")
 		name := r.logs[0].last().logPath
-		must(r, r.fs.Remove(name))
+		file, err := r.fs.OpenWrite(name)
+		must(r, err)
+		defer file.Close()
+		must(r, file.Truncate(0))
 		r.s.checkFiles()
-		must(r, vfs.WriteFile(r.fs, name, []byte("foreign")))
 
 		resume, err := r.s.WriteThrough()
 		defer resume()
 		must(r, err)
-		data, err := vfs.ReadFile(r.fs, name, 1<<20)
+		size, err := file.Size()
 		must(r, err)
-		if other := r.logs[1].last(); string(data) != "foreign" || other.fileSize() < other.size.Load() {
-			r.Errorf("got %q in the file, and %d of the other log's %d bytes", data, other.fileSize(), other.size.Load())
+		if other := r.logs[1].last(); size > 0 || other.fileSize() < other.size.Load() {
+			r.Errorf("got %d bytes in the emptied file, and %d of the other log's %d", size, other.fileSize(), other.size.Load())
 		}
 	})
 }
