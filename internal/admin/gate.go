@@ -25,15 +25,28 @@ const (
 //     the one slot for large responses.
 //  3. Otherwise it is dropped, and built again when the slot is free. So a request that waits holds
 //     no memory, and no route has to predict its size.
+//
+// A dropped response still doubles the memory for a moment. If all responses are alike, the last one predicts the
+// next, so a request after a large one waits for the slot before its response is built.
 type gate struct {
 	size    int64 // of budget
 	budget  *semaphore.Weighted
 	large   *semaphore.Weighted
 	waiting atomic.Int32 // for large
+
+	areAlike bool
+	wasLarge atomic.Bool // the last response, if areAlike
 }
 
 func newGate(budget int64) *gate {
 	return &gate{size: budget, budget: semaphore.NewWeighted(budget), large: semaphore.NewWeighted(1)}
+}
+
+// newScrapeGate returns a gate for responses that are all alike.
+func newScrapeGate(budget int64) *gate {
+	g := newGate(budget)
+	g.areAlike = true
+	return g
 }
 
 // builder is step 1 for one route.
@@ -62,7 +75,11 @@ type reply struct {
 func (g *gate) handler(b builder, build func(*http.Request) reply) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var write func(http.ResponseWriter)
-		err := b.run(r.Context(), func() { write = g.admit(build(r)) })
+		err := b.run(r.Context(), func() {
+			if !g.wasLarge.Load() {
+				write = g.admit(build(r))
+			}
+		})
 		if err != nil {
 			panic(http.ErrAbortHandler) // a client that has only closed its own side must not get an empty 200
 		}
@@ -77,18 +94,31 @@ func (g *gate) handler(b builder, build func(*http.Request) reply) http.HandlerF
 		if err != nil {
 			panic(http.ErrAbortHandler)
 		}
-		g.writeLarge(w, func(w http.ResponseWriter) { build(r).write(w) })
+		g.writeLarge(w, func(w http.ResponseWriter) {
+			built := build(r)
+			if g.areAlike {
+				g.measure(built)
+			}
+			built.write(w)
+		})
 	}
+}
+
+// measure returns the memory of a reply, and whether that is too much for the budget.
+func (g *gate) measure(r reply) (bytes int64, isLarge bool) {
+	most := max(g.size/2, smallResponse)
+	bytes = r.bytes(most)
+	g.wasLarge.Store(g.areAlike && bytes > most)
+	return bytes, bytes > most
 }
 
 // admit is step 2. It returns a function that writes the reply and frees its memory, or nil.
 func (g *gate) admit(r reply) func(http.ResponseWriter) {
-	most := g.size / 2
-	bytes := r.bytes(max(most, smallResponse))
+	bytes, isLarge := g.measure(r)
 	switch {
 	case bytes <= smallResponse:
 		return r.write
-	case bytes <= most && g.budget.TryAcquire(bytes):
+	case !isLarge && g.budget.TryAcquire(bytes):
 		return func(w http.ResponseWriter) {
 			defer g.budget.Release(bytes)
 			r.write(w)

@@ -49,6 +49,7 @@ type gateFixture struct {
 	*Server
 	buildTime          time.Duration
 	building, overlaps atomic.Int32
+	series, gathered   atomic.Int32
 	clients            sync.WaitGroup
 }
 
@@ -74,7 +75,11 @@ func withGate(t *testing.T, test func(*testing.T, *gateFixture)) {
 		for range 20_000 {
 			family.Metric = append(family.Metric, &dto.Metric{Gauge: &dto.Gauge{Value: new(1.0)}})
 		}
-		d.Metrics = prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return []*dto.MetricFamily{family}, nil })
+		f.series.Store(int32(len(family.Metric)))
+		d.Metrics = prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+			f.gathered.Add(1)
+			return []*dto.MetricFamily{{Name: family.Name, Type: family.Type, Metric: family.Metric[:f.series.Load()]}}, nil
+		})
 		f.Server = New(Options{MemoryLimit: 32 << 20}, d, zap.NewNop())
 		defer f.clients.Wait()
 		test(t, f)
@@ -116,6 +121,27 @@ func TestLargeResponsesWaitForEachOther(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLargeScrapeIsNotBuiltBesideAnother(t *testing.T) {
+	withGate(t, func(t *testing.T, f *gateFixture) {
+		f.get(t.Context(), "/metrics", time.Second)
+		second := f.get(t.Context(), "/metrics", 0)
+		if got := f.gathered.Load(); got != 1 {
+			t.Errorf("got %d scrapes in memory, want 1", got)
+		}
+		f.clients.Wait()
+		if got := f.gathered.Load(); got != 2 || second.Body.Len() < 20_000 {
+			t.Errorf("got %d scrapes and %d bytes, want 2 and all series", got, second.Body.Len())
+		}
+
+		f.series.Store(10)
+		f.get(t.Context(), "/metrics", 0)
+		f.get(t.Context(), "/metrics", time.Second)
+		if !f.get(t.Context(), "/metrics", 0).done.Load() {
+			t.Error("scrapes still wait for each other after they have become small")
+		}
+	})
 }
 
 func TestMediumResponsesShareABudget(t *testing.T) {

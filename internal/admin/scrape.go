@@ -19,7 +19,7 @@ import (
 func (s *Server) metrics() http.HandlerFunc {
 	var limiter limit.LogLimiter
 	scrapers := newScrapers()
-	return newGate(s.o.responseBudget()).handler(newBuilder(), func(r *http.Request) reply {
+	return newScrapeGate(s.o.responseBudget()).handler(newBuilder(), func(r *http.Request) reply {
 		families, err := scrapers.gather(s.deps.Metrics, r)
 		if err != nil {
 			if n, ok := limiter.Allow("", "", time.Now()); ok {

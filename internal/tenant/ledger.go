@@ -72,6 +72,9 @@ type account struct {
 	// Guarded by Ledger.mu.
 	holdings  int
 	idleSince time.Time // when the last Holding left
+
+	// When it first had series, unless it competes for them. Guarded by the mu of the ledger's one Collector.
+	shownSince time.Time
 }
 
 // New returns a Ledger without pools and budgets.

@@ -49,8 +49,7 @@ type Collector struct {
 	mu           sync.Mutex
 	users, pools seriesBudget
 	tenants      map[*account]*tenantSeries
-	alwaysShown  map[*account]time.Time // the other accounts, which can be many, and when each first had series
-	poolsShown   map[string]bool        // at the last scrape; nil if pools have no limit
+	poolsShown   map[string]bool // at the last scrape; nil if pools have no limit
 	shown        []AdminBudget
 }
 
@@ -142,14 +141,13 @@ type row struct {
 func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*row {
 	rows := map[[2]string]*row{}
 	tenants := map[*account]*tenantSeries{}
-	alwaysShown := map[*account]time.Time{}
 	var users, pools []*tenantSeries
 	for _, a := range c.ledger.liveAccounts() {
 		s := c.ledger.status(a)
 		isPool := s.Name.Pool != ""
 		if s.Name.IsZero() || isPool && c.pools.max < 0 {
-			alwaysShown[a] = cmp.Or(c.alwaysShown[a], now)
-			addRow(rows, s, alwaysShown[a])
+			a.shownSince = cmp.Or(a.shownSince, now)
+			addRow(rows, s, a.shownSince)
 			continue
 		}
 		t := c.tenants[a]
@@ -165,7 +163,6 @@ func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*row {
 		}
 	}
 	c.tenants = tenants
-	c.alwaysShown = alwaysShown
 	c.users.assign(rows, users, [2]string{"", kafka.OtherLabel}, now)
 	if c.pools.max >= 0 {
 		c.pools.assign(rows, pools, [2]string{kafka.OtherLabel, ""}, now)

@@ -70,11 +70,12 @@ func (c Counters) add(other Counters, sign int64) Counters {
 
 // Tenants returns the pools, and the users that hold something or did so recently, by name.
 func (l *Ledger) Tenants() []Status {
-	var all []Status
-	for _, a := range l.liveAccounts() {
-		all = append(all, l.status(a))
+	accounts := l.liveAccounts()
+	slices.SortFunc(accounts, func(a, b *account) int { return a.name.Compare(b.name) })
+	all := make([]Status, len(accounts))
+	for i, a := range accounts {
+		all[i] = l.status(a)
 	}
-	slices.SortFunc(all, func(a, b Status) int { return a.Name.Compare(b.Name) })
 	return all
 }
 
