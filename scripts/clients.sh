@@ -21,7 +21,10 @@ python=$cache/venv/bin/python
 # codecs TOPIC...: the codecs of the batches of partition 0 of each on disk, as
 # Kafka's dump tool names them, one line a topic: "topic codec[,codec]".
 codecs() {
-  quick dump-log --files "$(printf "$data/$stored%s-0/00000000000000000000.log\n" "$@" | paste -sd,)" 2>"$work/stderr" |
+  local copy # the broker's own files can lack the records of the last second
+  copy=$(mktemp -d -p "$work")/backup
+  "$kaasd" storage backup "$copy" --data-dir "$data" >&2 || return
+  quick dump-log --files "$(printf "$copy/$stored%s-0/00000000000000000000.log\n" "$@" | paste -sd,)" 2>"$work/stderr" |
     sed -nE 's#^Dumping .*/'"$stored"'(.*)-0/[0-9]*\.log$#topic \1#p; s/.*compresscodec: *([a-zA-Z0-9]+).*/codec \1/p' |
     awk '$1 == "topic" { t = $2 } $1 == "codec" && !(t SUBSEP $2 in seen) { seen[t, $2] = 1; got[t] = got[t] (got[t] ? "," : "") $2 } END { for (t in got) print t, got[t] }'
 }
