@@ -65,7 +65,7 @@ func walkScript(t *testing.T, dir string, etcd *harness.Etcd, store *harness.Min
 	// What the text between the blocks asks for, by a word of the next block.
 	before := map[string]string{
 		"profile convert": "await ready",
-		"topic create":    "await kaasd tenant describe --command-config shop.properties",
+		"topic create":    "await kaasd tenant describe shop --command-config shop.properties",
 		"topic consume":   stopFirst,
 	}
 	script := walkPrelude

@@ -33,7 +33,7 @@ func (c *checkout) createOrders() {
 	c.awaitBroker()
 	for _, team := range teamNames {
 		c.run("docker compose cp kaasd:/srv/kaasd/" + team + ".properties .")
-		c.await("tenant "+team, "kaasd tenant describe --command-config "+team+".properties")
+		c.await("tenant "+team, "kaasd tenant describe "+team+" --command-config "+team+".properties")
 		c.run("kaasd topic create orders --partitions 3 --command-config " + team + ".properties")
 	}
 }

@@ -87,7 +87,7 @@ func testTenantFile(t *testing.T) {
 
 	s.setTenants(tenants + "  - {name: ads, namespace: true}\n")
 	s.documented("docker compose run ")
-	await(t, "tenant ads", "docker", s.kaasd("ads", "tenant describe")...)
+	await(t, "tenant ads", "docker", s.kaasd("ads", "tenant describe ads")...)
 	expect(t, s.as("shop", "tenant export"), "produce: 3MiB")
 }
 
