@@ -21,6 +21,7 @@ const (
 	manyProcessors   = 32
 	processorsMetric = "go_sched_gomaxprocs_threads"
 	measuredFor      = 3 * time.Second
+	smallestLimit    = 0.25 // cores
 
 	// Kafka gets its CPU limit after kafkaWarmUp. Under the limit, its JVM would compile for minutes.
 	kafkaWarmUp = 10 * time.Second
@@ -38,7 +39,7 @@ type cpuLoad struct {
 }
 
 var limitedLoads = []cpuLoad{
-	{name: "quarter", options: container.Options{Cores: 0.25}, connections: 4, codec: "none", short: "tls"},
+	{name: "quarter", options: container.Options{Cores: smallestLimit}, connections: 4, codec: "none", short: "tls"},
 	{name: "half-gzip", options: container.Options{Cores: 0.5}, connections: 64, codec: "gzip", short: "plain"},
 	{name: "one-gzip", options: container.Options{Cores: 1}, connections: 64, codec: "gzip"},
 	{name: "replay", options: container.Options{Cores: 0.3}, connections: 4, codec: "none", replay: true},
@@ -46,6 +47,16 @@ var limitedLoads = []cpuLoad{
 
 func gzipFlood(o container.Options) cpuLoad {
 	return cpuLoad{options: o, connections: 64, codec: "gzip"}
+}
+
+// quietUnder returns the tenant Quiet for a CPU limit. Under the smallest, it sends a quarter as often. Where
+// wake-ups are slow, its usual rate takes 0.2 cores, which is more than its fair half.
+func quietUnder(t testing.TB, cores float64) container.Clients {
+	quiet := container.QuietProducer(t)
+	if cores == smallestLimit {
+		quiet.Pause *= 4
+	}
+	return quiet
 }
 
 // syncsBesideAFlood bounds the quiet tenant's wait for the disk, in multiples of what it has alone. Its record waits for
@@ -103,7 +114,7 @@ func TestLoneTenantGetsWholeCPULimit(t *testing.T) {
 func TestBrokerFollowsAndShowsItsCPULimit(t *testing.T) {
 	s := startServer(t, container.Options{Cores: 0.5, Processors: manyProcessors}, harness.Binary(t), "plain")
 	harness.Must(t, s.broker.WaitForOutput(`"cpu_limit_cores":0.5,"processors":32`))
-	load := s.startLoad(t, gzipFlood(container.Options{}).busy(t), container.QuietProducer(t))
+	load := s.startLoad(t, gzipFlood(container.Options{}).busy(t), quietUnder(t, smallestLimit))
 	harness.Eventually(t, func() error {
 		top := harness.Run(t, harness.Command(s.broker.Binary, "quota", "top", "--once", "--http", "http://"+s.broker.HTTP))
 		if !strings.Contains(top, "% cpu limit") {
@@ -113,7 +124,7 @@ func TestBrokerFollowsAndShowsItsCPULimit(t *testing.T) {
 	})
 
 	s.LimitCPU(0)
-	for _, want := range []float64{0.25, 0.75} {
+	for _, want := range []float64{smallestLimit, 0.75} {
 		s.LimitPodCPU(want)
 		got := s.measure(t, load)
 		if got.cores < 0.75*want || got.quiet.Wait(0.9) > 15*time.Millisecond {
@@ -268,7 +279,7 @@ func (load cpuLoad) measure(t testing.TB, binary string, d deployment) cpuOutcom
 	if s.broker == nil {
 		return s.measureKafka(t, busy)
 	}
-	return s.measure(t, s.startLoad(t, busy, container.QuietProducer(t)))
+	return s.measure(t, s.startLoad(t, busy, quietUnder(t, load.options.Cores)))
 }
 
 // measureKafka ends the flood with the measurement. Kafka's quiet producer falls ever further behind, and would
