@@ -35,16 +35,19 @@ type pruneSite struct {
 	script, host, repository string
 }
 
+func cronJobScript(t *testing.T) string {
+	job := harness.RepositoryFile(t, "deploy/helm/backup/backup.yaml")
+	return "set -u\n" + regexp.MustCompile(`(?s)- \|\n(.*?\n) +env:`).FindStringSubmatch(job)[1]
+}
+
 // forEachHourlyScript runs a test with deploy/backup/restic.sh, and in the soak also with the CronJob's.
 func forEachHourlyScript(t *testing.T, test func(*pruneSite)) {
 	t.Parallel()
 	hostname, err := os.Hostname()
 	harness.Must(t, err)
-	job, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/helm/backup/backup.yaml"))
-	harness.Must(t, err)
 	scripts := map[string]string{hostname: harness.RepositoryFile(t, "deploy/backup/restic.sh")}
 	if soak.On {
-		scripts["kaasd"] = "set -u\n" + string(regexp.MustCompile(`(?s)- \|\n(.*?\n) +env:`).FindSubmatch(job)[1])
+		scripts["kaasd"] = cronJobScript(t)
 	}
 	for host, script := range scripts {
 		b := harness.RunSingleNode(t, "--log-retention-check-interval-ms=100")
@@ -66,9 +69,9 @@ func (s *pruneSite) shellAt(at time.Time, script string) string {
 	return s.shell("AT='" + at.Format(time.DateTime) + "'\n" + timedRestic + script)
 }
 
-// seed adds a small snapshot with the script's path.
+// seed adds a small snapshot with the script's path, and the broker's salt.key.
 func (s *pruneSite) seed(at time.Time, flags string) {
-	s.shellAt(at, `copy=$KAASD_DATA_DIR/.linked; mkdir -p "$copy"; cd "$copy"; echo "$AT" >time; restic backup . `+flags)
+	s.shellAt(at, `copy=$KAASD_DATA_DIR/.linked; mkdir -p "$copy"; cd "$copy"; echo "$AT" >time; cp ../salt.key .; restic backup . `+flags)
 }
 
 // times returns those of the snapshots that the flags select, in ascending order.

@@ -42,6 +42,13 @@ spec:
                   trap 'rm -rf "$copy"' EXIT
                   kaasd storage backup --link "$copy"
                   restic unlock || true # the stale lock of a killed prune would stop all backups
+                  # Only a restore gives a data directory the same salt.key. A setting can give it the same cluster.id.
+                  snapshots=$(restic snapshots --json --tag kaasd-hourly)
+                  if [ "$snapshots" != '[]' ] && ! restic dump --tag kaasd-hourly latest /salt.key | cmp -s - "$copy/salt.key"; then
+                    echo "nothing was uploaded: the latest snapshot is unreadable, or its salt.key is not that of $KAASD_DATA_DIR" \
+                      "(if the broker has lost its data, restore it; give a new broker a new repository)" >&2
+                    exit 1
+                  fi
                   (cd "$copy" && restic backup --host kaasd --tag kaasd-hourly --ignore-ctime .)
                   kaasd storage mark-uploaded "$copy"
                   rm -rf "$copy"
