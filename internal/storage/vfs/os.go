@@ -118,12 +118,12 @@ func (osFS) SyncDir(name string) error {
 
 func (osFS) Free(name string) (int64, error) {
 	st, err := statfs(name)
-	return int64(st.Bavail) * int64(st.Bsize), err
+	return int64(st.Bavail) * countUnit(st), err
 }
 
 func (osFS) Total(name string) (int64, error) {
 	st, err := statfs(name)
-	return int64(st.Blocks) * int64(st.Bsize), err
+	return int64(st.Blocks) * countUnit(st), err
 }
 
 func statfs(name string) (st syscall.Statfs_t, err error) {
