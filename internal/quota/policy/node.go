@@ -88,7 +88,12 @@ func (n node) mapping(known fields) bool {
 }
 
 func (n node) list(read func(node)) {
-	if !n.expect(yaml.SequenceNode, "a list") {
+	// A file that was cut off can end with a key, so that must not lift all of its limits.
+	what := "a list"
+	if isSection := !strings.Contains(n.path, "."); isSection && n.Tag == "!!null" {
+		what += fmt.Sprintf(" (for none, write %s: [])", n.path)
+	}
+	if !n.expect(yaml.SequenceNode, what) {
 		return
 	}
 	for i, item := range n.Content {

@@ -84,7 +84,8 @@ func TestNamesAreKeptAsWritten(t *testing.T) {
 func TestParserAndSchemaRejectMistakes(t *testing.T) {
 	for text, want := range map[string]string{
 		"pool: []":                                 "pool: unknown key (did you mean pools?)",
-		"pools:":                                   "pools: expected a list",
+		"pools:":                                   "pools: expected a list (for none, write pools: [])",
+		"quotas:\n# - {user: a, produce: 1}":       "quotas: expected a list (for none, write quotas: [])",
 		"broker: {}":                               "broker: produce or fetch is required",
 		"broker: {produce: 0}":                     "broker.produce: must be between",
 		"broker: {produce: 10Mbit}":                "broker.produce: expected bytes per second",
