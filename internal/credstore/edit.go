@@ -18,7 +18,7 @@ var ErrProjected = errors.New("this file is projected by Kubernetes and would be
 // ErrNoFile is returned by Edit for a missing file.
 var ErrNoFile = errors.New("credentials file not found")
 
-// Edit applies change to the file atomically, keeping its mode and owner and following
+// Edit applies change to the file atomically, keeping its mode, owner and POSIX ACL and following
 // symbolic links. With create, a missing file is created with mode 0600. Edit waits up
 // to 5 s for other edits, and fails if another program modifies the file meanwhile.
 func Edit(path string, create bool, change func(*Document) error) error {
@@ -130,7 +130,7 @@ func concurrentChange(path string) error {
 	return fmt.Errorf("%s was modified by another process; nothing was written (try again)", path)
 }
 
-// inherit copies the mode and owner of path to temp, if path exists.
+// inherit copies the mode, owner and POSIX ACL of path to temp, if path exists.
 func inherit(path string, temp *os.File) error {
 	old, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -148,6 +148,10 @@ func inherit(path string, temp *os.File) error {
 		if err := temp.Chown(int(was.Uid), int(was.Gid)); err != nil {
 			return fmt.Errorf("keep the owner of %s: %w", path, err)
 		}
+	}
+	// With an ACL, the group's bits in the mode are its mask. Without the ACL, they would open the file to the group.
+	if err := copyPOSIXACL(path, temp); err != nil {
+		return fmt.Errorf("keep the POSIX ACL of %s: %w", path, err)
 	}
 	return temp.Chmod(old.Mode().Perm()) // after chown, which clears mode bits
 }
