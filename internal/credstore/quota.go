@@ -166,7 +166,7 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 func isMisplacedQuota(key string) bool {
 	key = lettersOf(key)
 	isQuotas := textfile.IsTypo(key, "quota") || textfile.IsTypo(key, "quotas")
-	return isQuotas || key == "produce" || key == "fetch" || namesAQuota(key)
+	return isQuotas || slices.Contains([]string{"produce", "fetch", modeField, burstField}, key) || namesAQuota(key)
 }
 
 // namesAQuota reports whether a field is named like one of quotaFields.
@@ -185,7 +185,7 @@ func lettersOf(key string) string {
 	}, key)
 }
 
-// unknownQuota rejects the file, because ignoring the field would lift a limit.
+// unknownQuota rejects the file, because ignoring the field would lift or tighten a limit.
 func (r *reader) unknownQuota(field string) {
 	field = textfile.SafeName(field)
 	hint := `a user's "quotas" can have producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage, ` +
@@ -194,6 +194,9 @@ func (r *reader) unknownQuota(field string) {
 		if strings.Contains(strings.ToLower(field), q.stem) {
 			hint = "did you mean quotas." + q.names[0] + "?"
 		}
+	}
+	if name := lettersOf(field); name == modeField || name == burstField {
+		hint = "did you mean quotas." + name + "?"
 	}
 	r.report(Bad, r.currentLine(), "", "unknown field %q (%s)", field, hint)
 	r.skip(r.next(), field)
