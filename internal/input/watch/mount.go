@@ -16,29 +16,39 @@ var mountTable = "/proc/self/mountinfo"
 // deletedSuffix follows the source of a mount once that name is unlinked or renamed over.
 const deletedSuffix = "//deleted"
 
-// Mount is a file that is itself a mount point, as with "docker run -v FILE:FILE" or a
-// subPath in Kubernetes. It shows edits in place, but never a new file that takes the name
-// of its source. The zero value stands for any other file.
+// Mount is the mount point through which a file is read: the file itself, as with "docker run -v FILE:FILE" or a
+// subPath in Kubernetes, or the nearest directory above it. It shows edits in place, but never a new file or
+// directory that takes the name of its source. The zero value stands for a file in the root file system.
 type Mount struct {
-	path string
-	name string // of the source, without its directory, which may move with the file in it
+	path   string
+	name   string // of the source, without its directory, which may move with the source in it
+	isFile bool
 }
 
 // ErrReplacedMount is the cause of each error of a Mount.
-var ErrReplacedMount = errors.New("is mounted alone, and was replaced or removed outside the container")
+var ErrReplacedMount = errors.New("was replaced or removed outside the container")
 
-func mountAt(path string) Mount {
-	source := mountSource(path)
-	if source == "" {
+// mountOf returns the Mount of a file, which need not exist yet. The path may be empty.
+func mountOf(path string) Mount {
+	file, err := filepath.Abs(path)
+	if path == "" || err != nil {
 		return Mount{}
 	}
-	return Mount{path: path, name: filepath.Base(source)}
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target
+	}
+	for point := file; point != filepath.Dir(point); point = filepath.Dir(point) {
+		if source := mountSource(point); source != "" {
+			return Mount{path: point, name: filepath.Base(source), isFile: point == file}
+		}
+	}
+	return Mount{}
 }
 
-// CheckMount logs a warning if the file at path is a mount point. The path may be empty.
+// CheckMount returns the Mount of a file, and logs a warning if that is the file itself. The path may be empty.
 func CheckMount(path string, log *zap.Logger) Mount {
-	m := mountAt(path)
-	if m != (Mount{}) {
+	m := mountOf(path)
+	if m.isFile {
 		log.Warn("file is mounted alone, so a new copy that replaces it will not be loaded (mount its directory instead)",
 			zap.String("file", path))
 	}
@@ -55,20 +65,20 @@ func (m Mount) Err() error {
 	if filepath.Base(source) == m.name && !strings.HasSuffix(source, deletedSuffix) {
 		return nil
 	}
-	return fmt.Errorf("%s %w (restart the container to load the new file, and mount its directory instead)",
+	if m.isFile {
+		return fmt.Errorf("%s is mounted alone, and %w (restart the container to load the new file, and mount its directory instead)",
+			m.path, ErrReplacedMount)
+	}
+	return fmt.Errorf("the mounted directory %s %w (restart the container to load the new one, and next time copy the files into it)",
 		m.path, ErrReplacedMount)
 }
 
-// mountSource returns what is mounted at path, or "" if nothing is or the system does not say.
+// mountSource returns what is mounted at an absolute path, or "" if nothing is or the system does not say.
 func mountSource(path string) string {
 	if path == "" {
 		return ""
 	}
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return ""
-	}
-	path, err = filepath.EvalSymlinks(path)
+	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return ""
 	}

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -108,6 +109,74 @@ func TestReplacedMountOfLoginsEndsRun(t *testing.T) {
 				t.Errorf("%s: got %v with %q, want %v after the edit", after, err, users, want)
 			}
 		})
+	}
+}
+
+func TestReplacedDirectory(t *testing.T) {
+	defer func(path string) { mountTable = path }(mountTable)
+	for _, c := range []struct {
+		file, after string
+		isReplaced  bool
+	}{
+		{"users", "/host/conf", false},
+		{"users", "/host/old", true},
+		{"users", "/host/conf//deleted", true},
+		{"..data/users", "/host/old", true},
+		{"not-yet", "/host/old", true},
+	} {
+		for _, holdsLogins := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				dir, err := filepath.EvalSymlinks(t.TempDir())
+				if err != nil {
+					t.Fatal(err)
+				}
+				// This is how a kubelet updates a volume.
+				project := func(version string) {
+					err := errors.Join(os.Mkdir(dir+"/"+version, 0o700), os.WriteFile(dir+"/"+version+"/users", []byte(version), 0o600),
+						os.Symlink(version, dir+"/..tmp"), os.Rename(dir+"/..tmp", dir+"/..data"))
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+				project("..1")
+				if err := os.Symlink("..data/users", dir+"/users"); err != nil {
+					t.Fatal(err)
+				}
+				mountTable = t.TempDir() + "/mountinfo"
+				write(t, mountTable, "2 1 8:1 /host/conf "+dir+" rw\n")
+				path := dir + "/" + c.file
+				var users []byte
+				load := func(a Attempt) (changed bool, detail string, err error) {
+					users, _ = a.Read(path, 100)
+					return true, "", nil
+				}
+				core, logs := observer.New(zap.WarnLevel)
+				source := Source{Name: "test", File: path, Metrics: NewMetrics(nil, "test", "test"), HoldsLogins: holdsLogins, Load: load}
+				r, err := NewReloader(source, Options{PollInterval: time.Second, PollOnly: true}, zap.New(core))
+				if err != nil || logs.Len() > 0 {
+					t.Fatalf("%+v: got %v and %v, want a start without a warning", c, err, logs.All())
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				done := make(chan error)
+				go func() { done <- r.Run(ctx) }()
+				project("..2")
+				if err := os.RemoveAll(dir + "/..1"); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(5500 * time.Millisecond)
+				write(t, mountTable, "2 1 8:1 "+c.after+" "+dir+" rw\n")
+				if err := <-done; errors.Is(err, ErrReplacedMount) != (c.isReplaced && holdsLogins) {
+					t.Errorf("%+v: got %v from Run, with logins: %t", c, err, holdsLogins)
+				}
+				if err := r.Reload(TriggerSignal).Err; errors.Is(err, ErrReplacedMount) != c.isReplaced {
+					t.Errorf("%+v: got %v from a reload", c, err)
+				}
+				if c.file != "not-yet" && string(users) != "..2" {
+					t.Errorf("%+v: got %q, want the version that the kubelet has swapped in", c, users)
+				}
+			})
+		}
 	}
 }
 

@@ -51,6 +51,19 @@ func testCredentialsMountedAlone(t *testing.T) {
 	}
 }
 
+func testReplacedDirectory(t *testing.T) {
+	users := openDir(t) + "/users"
+	harness.Must(t, os.Mkdir(users, 0o755))
+	write(t, users+"/credentials.json", `{"users": []}`)
+	_, log := serve(t, "-v", users+":/etc/kaasd")
+	expect(t, log, "kaasd ready")
+	harness.Must(t, os.Rename(users, users+".old"))
+	if code := run(t, "timeout", "60", "podman", "wait", "plain"); code != "1" {
+		t.Errorf("got the exit code %s, want 1", code)
+	}
+	expect(t, run(t, "podman", "logs", "plain"), "kaasd: the mounted directory /etc/kaasd was replaced")
+}
+
 func testWebConfigMountedAlone(t *testing.T) {
 	file := t.TempDir() + "/web.yml"
 	write(t, file, "")

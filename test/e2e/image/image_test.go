@@ -23,6 +23,7 @@ func TestImages(t *testing.T) {
 	t.Run("plain/own file", testOwnFile)
 	t.Run("plain/credentials mounted alone", testCredentialsMountedAlone)
 	t.Run("plain/web config mounted alone", testWebConfigMountedAlone)
+	t.Run("plain/replaced directory", testReplacedDirectory)
 	t.Run("plain/init", testInit)
 	t.Run("plain/rootless", testRootless)
 	t.Run("compose", testCompose)
