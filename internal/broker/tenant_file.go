@@ -40,6 +40,7 @@ func (b *Broker) startTenantFile(ctx context.Context) {
 			b.tenantApplier.TenantsChanged()
 		}
 	})
+	b.tenantFile.OnLoad(b.handlers.CloseRemovedMembers)
 	if !b.cfg.Cluster.Enabled() {
 		b.tenantApplier.Apply(ctx)
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -136,6 +137,42 @@ func TestTenantFileNamesTheCommandThatFinishesAChange(t *testing.T) {
 
 	b.declare("name: shop", "name: bank, users: [bank]", "name: ads", "name: web, prefix: www.")
 	b.awaitList(`tenant bank is pending: .*still has a SCRAM credential`)
+}
+
+func TestMemberThatTheFileRemovesIsDeniedWhileItsEntryIsPending(t *testing.T) {
+	t.Parallel()
+	const shop, bank = "name: shop, namespace: true, users: [shop, shop.*, ann, bob]", "name: bank, namespace: true"
+	b := startDeclaring(t, shop, bank)
+	ann, bob, app := b.addUser("ann"), b.addUser("bob"), b.addUser("shop.app")
+	ann.must("topic create orders")
+	for _, entries := range [][]string{
+		{"name: shop, namespace: true, users: [shop, shop.*, bob]", bank},
+		{"name: shop, namespace: true, users: [shop, shop.*, bob]", bank + ", users: [bank, ann]"},
+	} {
+		b.declare(entries...)
+		b.awaitList(`tenant shop is pending`)
+		for range 2 {
+			var retries sync.WaitGroup
+			for range 25 { // more than the limit on failed logins allows
+				retries.Go(func() {
+					if code, got := ann.run("topic list"); code != exit.Rejected || !strings.Contains(got, `removes the user "ann"`) {
+						t.Errorf("%q: got exit %d and %s, want a rejection of ann", entries, code, got)
+					}
+				})
+			}
+			retries.Wait()
+			bob.want("topic list", "orders")
+			app.want("topic list", "orders")
+			b.restart()
+			ann, bob, app = b.as("ann"), b.as("bob"), b.as("shop.app")
+		}
+		b.declare(shop, bank)
+		b.awaitList(nothingPending)
+		ann.want("topic list", "orders")
+	}
+	b.declare(bank)
+	b.awaitList(`tenant shop is pending: it is no longer in the file`)
+	ann.want("topic list", "orders")
 }
 
 func TestTenantFileTakesDeclaredLoginsButDivertsNone(t *testing.T) {

@@ -52,6 +52,8 @@ func (c *Cluster) RequestError(request string, err error) error {
 	message := ""
 	if full := err.Error(); !strings.HasPrefix(full, code.Message) {
 		message = strings.TrimSuffix(full, ": "+code.Error())
+	} else if code == kerr.SaslAuthenticationFailed {
+		_, message, _ = strings.Cut(full, code.Error()+": ")
 	}
 	return c.rejection(request, code, message)
 }

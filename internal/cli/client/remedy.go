@@ -46,6 +46,9 @@ func remedyFor(code *kerr.Error, message string) string {
 	case kerr.TransactionalIDAuthorizationFailed:
 		return aclRemedy(message, "Describe and Write on the transactional ID")
 	case kerr.SaslAuthenticationFailed:
+		if strings.Contains(message, "the tenant file") {
+			return "" // the password was right
+		}
 		return "check the user name, password and SASL mechanism; repeated failures are rate-limited"
 	case kerr.SecurityDisabled:
 		return unlessNamed(message, "authorizer.class.name", "set %s on the broker")

@@ -19,6 +19,8 @@
 //     a tenant's data other than to a member or an import that it declares, the broker warns.
 //  7. Whether this file or the credentials file arrives first, an entry has the same result or is
 //     pending. What a file or the settings declare therefore counts as no takeover.
+//  8. A member that the file removes has no access from then on, whatever keeps its entry pending.
+//     Each broker denies it by its own copy; see Applier.Removes. A revert thus ends the denial.
 //
 // "kaasd tenant apply --help" has the exceptions.
 //

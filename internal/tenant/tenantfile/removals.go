@@ -15,6 +15,19 @@ type removals struct {
 	fromFile map[string]string // as if the file had made only these changes, so that a revert undoes them
 }
 
+// Removes reports whether the file that was last applied to t listed its member user, and the active version's
+// entry does not. It is false if that version has no entry for t. t may be nil.
+func (a *Applier) Removes(t *stored.Tenant, user string) bool {
+	if t == nil {
+		return false
+	}
+	entry, applied := a.source.active.Load().tenants[t.Name], t.FromFile[stored.KeyUsers]
+	if entry == nil || entry.Configs[stored.KeyUsers] == applied {
+		return false
+	}
+	return !entry.HasUser(user) && covers(stored.SplitList(applied), user)
+}
+
 // AreRemovals reports whether the updates are only those parts of their entries that cannot wait.
 func (all Updates) AreRemovals() bool { return len(all) > 0 && all[0].part != nil }
 
@@ -143,11 +156,13 @@ func commonUsers(a, b string) string { return union(coveredBy(b, a), coveredBy(a
 // coveredBy returns those names and prefixes in list that lie within one of the patterns.
 func coveredBy(patterns, list string) string {
 	all := stored.SplitList(patterns)
-	return filter(list, func(item string) bool {
-		return slices.ContainsFunc(all, func(pattern string) bool {
-			prefix, isPrefix := strings.CutSuffix(pattern, "*")
-			return item == pattern || isPrefix && strings.HasPrefix(item, prefix)
-		})
+	return filter(list, func(item string) bool { return covers(all, item) })
+}
+
+func covers(patterns []string, item string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		prefix, isPrefix := strings.CutSuffix(pattern, "*")
+		return item == pattern || isPrefix && strings.HasPrefix(item, prefix)
 	})
 }
 
