@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/admin/webconfig"
 )
 
-// Access says who is served without a web config. Probes always are.
+// Access says who is served unless a web config decides that. Probes always are.
 type Access struct {
 	// LocalOnly rejects other machines and containers, because the endpoints show what ACLs hide.
 	LocalOnly bool
@@ -35,7 +35,11 @@ var localNames = []string{"localhost", "host.docker.internal", "host.containers.
 // admit responds and returns false if r may not be served.
 func (s *Server) admit(w http.ResponseWriter, r *http.Request) bool {
 	if s.o.WebConfig != nil {
-		return s.o.WebConfig.Authorize(w, r)
+		// Asked afterward, a reload could have added the password that Authorize did not require.
+		decides := s.o.WebConfig.DecidesAccess()
+		if ok := s.o.WebConfig.Authorize(w, r); !ok || decides {
+			return ok
+		}
 	}
 	reason := s.o.Access.whyForbidden(r)
 	if reason == "" {
@@ -56,13 +60,16 @@ func (a Access) whyForbidden(r *http.Request) string {
 		return ""
 	}
 	peer := addressOf(r.RemoteAddr)
-	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	fromOwnAddress := local != nil && peer.IsValid() && peer == addressOf(local.String())
+	var local netip.Addr
+	if address, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
+		local = addressOf(address.String())
+	}
+	fromOwnAddress := peer.IsValid() && peer == local
 	// A rootless engine forwards every client of a published port from the container's own address.
 	inContainer := len(a.ContainerHost) > 0
 	fromContainerHost := inContainer && (fromOwnAddress || slices.Contains(a.ContainerHost, peer))
 	switch {
-	case peer.IsLoopback():
+	case peer.IsLoopback() && local.IsLoopback(): // Istio's sidecar forwards from 127.0.0.6 to the pod's address
 	case a.LocalOnly && fromOwnAddress && !inContainer:
 	case a.LocalOnly:
 		return "a broker with authorizer.class.name serves only its own machine or container " +
@@ -74,8 +81,9 @@ func (a Access) whyForbidden(r *http.Request) string {
 		return "" // scrapers use names that the broker cannot know
 	}
 	// A web page can point its own name at this machine (DNS rebinding), but cannot change the Host header.
-	if host := (&url.URL{Host: r.Host}).Hostname(); !a.namesThisMachine(host) {
-		return fmt.Sprintf("the host %.64q is not this machine's name (use localhost or an IP address, or set http.config.file)", host)
+	// With TLS, the certificate does not cover that name.
+	if host := (&url.URL{Host: r.Host}).Hostname(); r.TLS == nil && !a.namesThisMachine(host) {
+		return fmt.Sprintf("the host %.64q is not this machine's name (use localhost or an IP address, or set http.config.file to a file with a password)", host)
 	}
 	return ""
 }

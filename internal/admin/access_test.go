@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"crypto/x509/pkix"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,11 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"kaasd/internal/admin/webconfig"
+	"kaasd/internal/auth/certificate/certificatetest"
 	"kaasd/internal/metric"
 )
 
@@ -22,6 +23,7 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 	const own, gateway, other = "192.0.2.5", "192.0.2.1", "192.0.2.9"
 	const served, needsPassword, wrongHost = "", "to a file with a password", "use localhost or an IP address"
 	const onlyMetrics = "serves only /metrics"
+	const sidecar = "127.0.0.6" // unlike other loopback peers, it connects to own
 	machine, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +64,9 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 		{closed, own, own + ":9404", served},
 		{closed, own, "pages.example:9404", wrongHost},
 		{closed, other, "localhost:9404", needsPassword},
+		{closed, sidecar, "localhost:9404", needsPassword},
+		{logins, sidecar, "localhost:9404", onlyMetrics},
+		{open, sidecar, "kaasd:9404", served},
 		{closedContainer, "127.0.0.1", "localhost:9404", served},
 		{closedContainer, gateway, "localhost:9404", needsPassword},
 		{closedContainer, own, "localhost:9404", needsPassword},
@@ -70,8 +75,12 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		deps := Deps{Metrics: metric.NewRegistry(), Alive: func() error { return nil }, Checks: func() []Check { return nil }}
 		s := New(Options{Access: c.access}, deps, zap.New(core))
+		local := net.ParseIP(own)
+		if peer := net.ParseIP(c.peer); peer.IsLoopback() && c.peer != sidecar {
+			local = peer
+		}
 		get := func(path string) *httptest.ResponseRecorder {
-			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(own), Port: 9404})
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: local, Port: 9404})
 			r := httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 			r.RemoteAddr = net.JoinHostPort(c.peer, "50000")
 			r.Host = c.host
@@ -107,19 +116,36 @@ func TestWhoIsServedWithoutAWebConfig(t *testing.T) {
 	}
 }
 
-func TestEmptyWebConfigServesEveryone(t *testing.T) {
-	path := t.TempDir() + "/web.yml"
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	guard, err := webconfig.Open(path, 0, zap.NewNop(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := httptest.NewRecorder()
-	s := New(Options{Access: Access{LocalOnly: true}, WebConfig: guard}, Deps{}, zap.NewNop())
-	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
-	if w.Code != http.StatusOK {
-		t.Errorf("got %d %s, want 200", w.Code, w.Body)
+func TestOnlyALoginOrAnEmptyWebConfigOpensThePort(t *testing.T) {
+	const own, other = "127.0.0.1:1", "192.0.2.9:1"
+	cert, key := certificatetest.NewAuthority(t, "ca").Issue(t, pkix.Name{}, []string{"kafka.example"}).Write(t, t.TempDir())
+	withTLS := fmt.Sprintf("tls_server_config:\n  cert_file: %s\n  key_file: %s\n", cert, key)
+	withCA := withTLS + "  client_ca_file: " + cert + "\n  client_auth_type: "
+	for content, want := range map[string]int{
+		"":                                    http.StatusOK,
+		"# basic_auth_users:\n":               http.StatusForbidden,
+		withTLS:                               http.StatusForbidden,
+		withCA + "VerifyClientCertIfGiven":    http.StatusForbidden,
+		withCA + "RequireAndVerifyClientCert": http.StatusOK,
+		withTLS + "  client_auth_type: RequireAnyClientCert":                http.StatusForbidden,
+		withTLS + "basic_auth_users:\n" + hashed(t, "prometheus", "secret"): http.StatusOK,
+	} {
+		guard := mustOpen(t, configFile(t, content), zap.NewNop())
+		s := New(Options{Access: Access{LocalOnly: true}, WebConfig: guard}, Deps{}, zap.NewNop())
+		for peer, want := range map[string]int{own: http.StatusOK, other: want} {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+			target := "http://localhost/"
+			if guard.TLS() {
+				target = "https://kafka.example/"
+			}
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+			r.RemoteAddr = peer
+			r.SetBasicAuth("prometheus", "secret")
+			w := httptest.NewRecorder()
+			s.ServeHTTP(w, r)
+			if w.Code != want {
+				t.Errorf("%q from %s: got %d %s, want %d", content, peer, w.Code, w.Body, want)
+			}
+		}
 	}
 }
