@@ -2,8 +2,6 @@ package auth
 
 import (
 	"cmp"
-	"net/netip"
-	"slices"
 
 	"kaasd/internal/kafka"
 )
@@ -13,17 +11,18 @@ import (
 // Standard.HasDefaultSuperUsers.
 const DefaultSuperUsers = "User:admin;User:ANONYMOUS"
 
+// AnonymousRemedy is the advice for an operator whose client without a login is no super user.
+const AnonymousRemedy = "log in as admin, or set super.users=" + DefaultSuperUsers + " to let every client without a login administer"
+
 // NewDefault returns the authorizer of a broker that has logins, but no authorizer.class.name. Its topics, groups
-// and transactional IDs are open to everyone whom no DENY rule names. superUsers may be empty. containerHost has
-// the addresses from which the host of the broker's container connects.
-func NewDefault(superUsers string, containerHost []netip.Addr, metadata func() Metadata) (*Standard, error) {
+// and transactional IDs are open to everyone whom no DENY rule names. superUsers may be empty.
+func NewDefault(superUsers string, metadata func() Metadata) (*Standard, error) {
 	s, err := NewStandard(cmp.Or(superUsers, DefaultSuperUsers), false, metadata)
 	if err != nil {
 		return nil, err
 	}
 	s.isDefault = true
 	s.defaultSupers = superUsers == ""
-	s.containerHost = containerHost
 	return s, nil
 }
 
@@ -46,11 +45,10 @@ func (s *Standard) HasDefaultSuperUsers() bool { return s.defaultSupers }
 func (s *Standard) NamesSuperUser(p kafka.Principal) bool { return s.super[p] }
 
 // IsSuper reports whether the caller bypasses all ACLs. By default, ANONYMOUS does so only without a login, and
-// only from the broker's own machine. Otherwise every container that reaches a PLAINTEXT listener would.
+// only on a local connection. Otherwise every container that reaches a PLAINTEXT listener would.
 func (s *Standard) IsSuper(caller Caller) bool {
 	if s.defaultSupers && caller.Principal == kafka.Anonymous {
-		isLocal := caller.Addr.IsLoopback() || slices.Contains(s.containerHost, caller.Addr)
-		return isLocal && !caller.LoggedIn
+		return caller.Local && !caller.LoggedIn
 	}
 	return s.super[caller.Principal]
 }
@@ -65,7 +63,8 @@ func IsPrivileged(op kafka.Operation, r kafka.Resource) bool {
 }
 
 // IsAnonymousAdmin reports whether a client without a login, on the broker's host, may change quotas and ACLs.
-func IsAnonymousAdmin(a Authorizer) bool {
-	caller := Caller{Principal: kafka.Anonymous, Addr: ClientAddr("127.0.0.1")}
+// isLocal is its Caller.Local.
+func IsAnonymousAdmin(a Authorizer, isLocal bool) bool {
+	caller := Caller{Principal: kafka.Anonymous, Addr: ClientAddr("127.0.0.1"), Local: isLocal}
 	return a.Authorize(caller, kafka.OpAlterConfigs, kafka.Cluster) && a.Authorize(caller, kafka.OpAlter, kafka.Cluster)
 }

@@ -22,7 +22,7 @@ func TestDefaultAuthorizer(t *testing.T) {
 		acl(kafka.PermissionAllow, "scheduler", kafka.OpCreateTokens, bobsTokens),
 		acl(kafka.PermissionAllow, "deploy", kafka.OpAlterConfigs, kafka.Cluster),
 	})}
-	s, err := NewDefault("User:admin", nil, func() Metadata { return m })
+	s, err := NewDefault("User:admin", func() Metadata { return m })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // At returns an authorizer that always decides by m, and by the current ACLs of the file.
 func (s *Standard) At(m Metadata) *Standard {
 	fixed := &Standard{super: s.super, allowIfNoACL: s.allowIfNoACL, metadata: func() Metadata { return m }}
-	fixed.isDefault, fixed.defaultSupers, fixed.containerHost = s.isDefault, s.defaultSupers, s.containerHost
+	fixed.isDefault, fixed.defaultSupers = s.isDefault, s.defaultSupers
 	fixed.UseFile(s.File())
 	return fixed
 }

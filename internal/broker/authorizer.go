@@ -26,7 +26,7 @@ func (b *Broker) authorizer() (auth.Authorizer, error) {
 	case b.cfg.Access.Enabled:
 		return auth.NewStandard(superUsers, b.cfg.Access.AllowEveryoneIfNoACL, current)
 	case b.cfg.HasLogins():
-		return auth.NewDefault(superUsers, b.cfg.ContainerHost, current)
+		return auth.NewDefault(superUsers, current)
 	}
 	return auth.AllowAll{}, nil
 }

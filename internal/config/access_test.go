@@ -24,10 +24,12 @@ func wantWarnings(t *testing.T, input []string, want ...string) {
 
 func TestValidateNamesLockoutsOfTheDefaultAuthorizer(t *testing.T) {
 	const (
-		noAdmin = "list your administrators in super.users"
-		allow   = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"]}`
-		deny    = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"],"type":"deny"}`
-		alter   = `{"resource":{"type":"cluster"},"operations":["AlterConfigs"]}`
+		noAdmin  = "list your administrators in super.users"
+		notLocal = "listener PLAINTEXT: no client without a login is a super user"
+		mixed    = "--listeners=SASL_PLAINTEXT://localhost:1,PLAINTEXT://"
+		allow    = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"]}`
+		deny     = `{"resource":{"type":"topic","name":"orders"},"operations":["Read"],"type":"deny"}`
+		alter    = `{"resource":{"type":"cluster"},"operations":["AlterConfigs"]}`
 	)
 	user := func(name, acls string) string {
 		return `{"username":"` + name + `","authType":"plain","plainPassword":"readable","acls":[` + acls + `]}`
@@ -45,6 +47,12 @@ func TestValidateNamesLockoutsOfTheDefaultAuthorizer(t *testing.T) {
 		{"--authorizer-class-name=acl --super-users=User:bob", []string{user("alice", allow), user("bob", "")}, nil},
 		{"--authorizer-class-name=acl --super-users=User:bob", []string{user("alice", allow)}, []string{"super.users names none"}},
 		{"--listeners=SASL_PLAINTEXT://localhost:1,PLAINTEXT://:2", []string{user("alice", "")}, nil},
+		{mixed + ":2 --advertised-listeners=PLAINTEXT://LocalHost:2", []string{user("alice", "")}, nil},
+		{mixed + "[::1]:2", []string{user("alice", "")}, nil},
+		{mixed + "192.0.2.5:2", []string{user("admin", "")}, []string{notLocal}},
+		{mixed + "192.0.2.5:2 --advertised-listeners=PLAINTEXT://localhost:2", []string{user("admin", "")}, []string{notLocal}},
+		{mixed + "localhost:2 --advertised-listeners=PLAINTEXT://proxy:2", []string{user("alice", "")}, []string{notLocal, noAdmin}},
+		{mixed + "192.0.2.5:2 --super-users=User:ANONYMOUS", []string{user("alice", "")}, nil},
 		{"--listeners=SASL_PLAINTEXT://localhost:1,PLAINTEXT://:2 --super-users=User:admin", []string{user("admin", "")}, nil},
 	} {
 		input := append(strings.Fields(c.flags), "KAASD_LISTENERS=SASL_PLAINTEXT://localhost:1", "--sasl-enabled-mechanisms=PLAIN",

@@ -3,9 +3,13 @@ package config
 import (
 	"fmt"
 	"iter"
+	"net"
 	"slices"
 	"strings"
 
+	"go.uber.org/zap"
+
+	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
@@ -79,6 +83,29 @@ func (c *Broker) admitsAnonymous() bool {
 	return c.anyListener(func(l server.Listener) bool { return !c.authenticates(l) })
 }
 
+// AdmitsLocalAnonymous reports whether a client without a login can have a connection to l that server.Conn.IsLocal.
+func (c *Broker) AdmitsLocalAnonymous(l server.Listener) bool {
+	bound, _, _ := net.SplitHostPort(l.Address)
+	bindsLoopback := IsWildcard(bound) || server.IsLoopbackHost(bound)
+	return !c.authenticates(l) && bindsLoopback && server.IsLoopbackHost(l.Host)
+}
+
+// hasDefaultSuperUsers reports whether auth.DefaultSuperUsers applies.
+func (c *Broker) hasDefaultSuperUsers() bool {
+	return c.HasDefaultAuthorizer() && len(c.Access.SuperUsers) == 0
+}
+
+// WarnAboutListeners logs each listener on which a client without a login can connect, but by default not administer.
+// A running broker passes its own listeners, because advertised.listeners.file can change them.
+func (c *Broker) WarnAboutListeners(log *zap.Logger, listeners []server.Listener) {
+	for _, l := range listeners {
+		if c.hasDefaultSuperUsers() && !c.authenticates(l) && !c.AdmitsLocalAnonymous(l) {
+			log.Warn(fmt.Sprintf("listener %s: no client without a login is a super user, because the listener is not on loopback "+
+				"or does not advertise localhost (%s)", l.Name, auth.AnonymousRemedy))
+		}
+	}
+}
+
 // StoredAccess is what the Kafka API has stored about users.
 type StoredAccess interface {
 	HasScram(user string) bool
@@ -93,6 +120,9 @@ func (c *Broker) NoAdministrator(file *credstore.Snapshot, stored StoredAccess) 
 	hasOtherLogins := len(c.Access.SuperUsers) > 0 && (c.RequestsClientCertificates() || c.anyListener(c.usesOAuth))
 	canLogIn := func(principal string) bool {
 		user := strings.TrimPrefix(principal, kafka.PrincipalUser+":")
+		if user == kafka.Anonymous.Name && c.hasDefaultSuperUsers() {
+			return c.anyListener(c.AdmitsLocalAnonymous)
+		}
 		if user == kafka.Anonymous.Name {
 			return c.admitsAnonymous()
 		}
@@ -103,7 +133,7 @@ func (c *Broker) NoAdministrator(file *credstore.Snapshot, stored StoredAccess) 
 		return ""
 	case grantsAdministration(file.ACLs) || stored != nil && grantsAdministration(stored.ACLs()):
 		return ""
-	case c.HasDefaultAuthorizer() && len(c.Access.SuperUsers) == 0:
+	case c.hasDefaultSuperUsers():
 		return "no login can change quotas, users, ACLs or broker configs unless its name is admin, " +
 			"and none in the credentials file or the settings has that name (list your administrators in super.users)"
 	}

@@ -22,6 +22,7 @@ import (
 // credentials file. It leaves errors in the file for the broker to report.
 func (c *Config) Warn(log *zap.Logger) {
 	c.WarnAboutSettings(log)
+	c.WarnAboutListeners(log, c.Listeners)
 	users := &credstore.Snapshot{}
 	if data, err := credstore.Read(c.CredentialsFile); err == nil {
 		if parsed, _, err := credstore.Parse(data); err == nil {
@@ -141,7 +142,7 @@ func (c *Config) plainWarnings() []string {
 // isExposed reports whether other machines may be able to connect to address.
 func isExposed(address string) bool {
 	host, _, err := net.SplitHostPort(address)
-	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+	return err == nil && !server.IsLoopbackHost(host)
 }
 
 // Lookup resolves a host name, as net.Resolver.LookupNetIP does.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"go.uber.org/zap"
 )
@@ -41,6 +42,19 @@ func (s *Server) advertise(c *Conn, config *tls.Config) {
 				zap.String("listener", l.Name), zap.Stringer("peer", c.Remote), zap.String("advertised", l.Advertised()))
 		})
 	}
+}
+
+// IsLocal reports whether the client is on the broker's own machine or in its container, as far as the broker can tell.
+//
+// A loopback peer does not suffice. Istio's sidecar connects from 127.0.0.6 to the pod's address. A proxy beside the
+// broker connects over loopback, but its clients can use the broker only if the listener advertises that proxy.
+func (c Conn) IsLocal() bool {
+	return ipOf(c.Remote).IsLoopback() && ipOf(c.Local).IsLoopback() && IsLoopbackHost(c.Listener.Host)
+}
+
+// IsLoopbackHost reports whether host is localhost or a loopback address.
+func IsLoopbackHost(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func ipOf(addr net.Addr) netip.Addr {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/certificate"
 	"kaasd/internal/auth/oauth/oauthtest"
@@ -24,6 +25,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/internal/input/watch"
 	"kaasd/internal/kafka"
+	"kaasd/internal/server"
 	"kaasd/test/soak"
 )
 
@@ -49,16 +51,26 @@ const (
 )
 
 // The broker only sees these addresses. Every connection is to loopback.
-const containerHost, otherContainer = "192.0.2.1", "192.0.2.9"
+const containerHost, container, otherContainer = "192.0.2.1", "192.0.2.5", "192.0.2.9"
+
+// stranger has the rights of a client without a login that is not local.
+var stranger = [5]string{administer, useTopics, useTopics, nothing, administer}
 
 var waysToConnect = []struct {
 	name    string
 	connect func(*accessBroker) *rawClient // nil if the login fails
 	want    [5]string
 }{
-	{"no login, from loopback", anonymousFrom("127.0.0.1"), [5]string{administer, administer, useTopics, nothing, administer}},
-	{"no login, from the host", anonymousFrom(containerHost), [5]string{administer, administer, useTopics, nothing, administer}},
-	{"no login, from elsewhere", anonymousFrom(otherContainer), [5]string{administer, useTopics, useTopics, nothing, administer}},
+	{"no login, from loopback", overLoopback, [5]string{administer, administer, useTopics, nothing, administer}},
+	{"no login, from IPv6 loopback", anonymousBetween("::1", "::1"), [5]string{administer, administer, useTopics, nothing, administer}},
+	{"no login, from elsewhere", anonymousBetween(otherContainer, container), stranger},
+	{"no login, from elsewhere to loopback", anonymousBetween(otherContainer, "127.0.0.1"), stranger},
+	// The first two look like the container's host, to which the broker advertises localhost.
+	{"no login, from another machine through docker-proxy", anonymousBetween(containerHost, container), stranger},
+	{"no login, from another container through a published port", anonymousBetween(containerHost, container), stranger},
+	{"no login, through Istio's sidecar", anonymousBetween("127.0.0.6", container), stranger},
+	{"no login, through an advertised HAProxy", throughAdvertisedProxy, stranger},
+	// A proxy that the listener does not advertise is the first row.
 	{"admin's password", byPassword("admin"), [5]string{noListener, administer, administer, administer, administer}},
 	{"alice's password", byPassword("alice"), [5]string{noListener, useTopics, useTopics, nothing, administer}},
 	{"bob's password", byPassword("bob"), [5]string{noListener, useTopics, useTopics, nothing, administer}},
@@ -80,20 +92,22 @@ type accessBroker struct {
 	pki    *testPKI
 	signer *oauthtest.Signer
 	tokens map[string]*issuedToken
-	peer   atomic.Pointer[net.TCPAddr] // of the next connection
+	next   atomic.Pointer[connectionEnds] // of the next connection
 
 	file  string
 	users map[string][]string // the entries of the file, each with its ACLs
 }
 
+type connectionEnds struct{ peer, local net.Addr }
+
 type pretendingListener struct {
 	net.Listener
-	peer *atomic.Pointer[net.TCPAddr]
+	next *atomic.Pointer[connectionEnds]
 }
 
 type pretendingConn struct {
 	net.Conn
-	peer net.Addr
+	*connectionEnds
 }
 
 func (l pretendingListener) Accept() (net.Conn, error) {
@@ -101,10 +115,11 @@ func (l pretendingListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pretendingConn{conn, l.peer.Load()}, nil
+	return pretendingConn{conn, l.next.Load()}, nil
 }
 
 func (c pretendingConn) RemoteAddr() net.Addr { return c.peer }
+func (c pretendingConn) LocalAddr() net.Addr  { return c.local }
 
 func startAccessBroker(t *testing.T, kind int, users ...string) *accessBroker {
 	b := &accessBroker{
@@ -126,13 +141,16 @@ func startAccessBroker(t *testing.T, kind int, users ...string) *accessBroker {
 		c.Network.FailedLoginsPerIP = 0
 		c.Network.Bind = func(network, address string) (net.Listener, error) {
 			l, err := net.Listen(network, address)
-			return pretendingListener{l, &b.peer}, err
+			return pretendingListener{l, &b.next}, err
 		}
 		if kind == 0 {
 			c.Listeners, c.CredentialsRequiredFor = c.Listeners[:1], nil
 		}
+		c.Listeners = append(c.Listeners, server.Listener{
+			Name: proxiedListener, Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "kafka.example", Pinned: true,
+		})
 	})
-	operator := anonymousFrom("127.0.0.1")(b)
+	operator := overLoopback(b)
 	if _, hasAdmin := b.users["admin"]; kind > 0 && hasAdmin {
 		operator = byPassword("admin")(b)
 		for _, user := range []string{"admin", "alice"} {
@@ -156,24 +174,36 @@ func (b *accessBroker) fileText() string {
 	return `{"version":2,"users":[` + strings.Join(entries, ",") + `]}`
 }
 
-// pretend sets the address of the next connection. Each client has had a response before the next one connects.
-func (b *accessBroker) pretend(address string) {
-	b.peer.Store(&net.TCPAddr{IP: net.ParseIP(address), Port: 1})
+// pretend sets the addresses of the next connection. Each client has had a response before the next one connects.
+func (b *accessBroker) pretend(peer, local string) {
+	b.next.Store(&connectionEnds{&net.TCPAddr{IP: net.ParseIP(peer), Port: 1}, &net.TCPAddr{IP: net.ParseIP(local), Port: 2}})
 }
 
-func anonymousFrom(address string) func(*accessBroker) *rawClient {
-	return func(b *accessBroker) *rawClient {
-		b.pretend(address)
-		p := dial(b.t, b.Plain)
-		call[message.ApiVersionsResponse](p, 0, &message.ApiVersionsRequest{})
-		return p
-	}
+// anonymousBetween connects to a listener that advertises a loopback address.
+func anonymousBetween(peer, local string) func(*accessBroker) *rawClient {
+	return func(b *accessBroker) *rawClient { return b.dialAnonymous("PLAINTEXT", peer, local) }
+}
+
+func overLoopback(b *accessBroker) *rawClient { return anonymousBetween("127.0.0.1", "127.0.0.1")(b) }
+
+const proxiedListener = "PROXIED"
+
+func throughAdvertisedProxy(b *accessBroker) *rawClient {
+	return b.dialAnonymous(proxiedListener, "127.0.0.1", "127.0.0.1")
+}
+
+func (b *accessBroker) dialAnonymous(listener, peer, local string) *rawClient {
+	b.pretend(peer, local)
+	all := b.Listeners()
+	p := dial(b.t, all[slices.IndexFunc(all, func(l server.Listener) bool { return l.Name == listener })].Address)
+	call[message.ApiVersionsResponse](p, 0, &message.ApiVersionsRequest{})
+	return p
 }
 
 // bySASL connects from loopback, where a login must not inherit the rights of ANONYMOUS.
 func bySASL(login func(*accessBroker, *rawClient) kafka.Code) func(*accessBroker) *rawClient {
 	return func(b *accessBroker) *rawClient {
-		b.pretend("127.0.0.1")
+		b.pretend("127.0.0.1", "127.0.0.1")
 		if p := dial(b.t, b.SASL); login(b, p) == kafka.NoError {
 			return p
 		}
@@ -197,7 +227,7 @@ func byToken(owner string) func(*accessBroker) *rawClient {
 
 func byCertificate(name string) func(*accessBroker) *rawClient {
 	return func(b *accessBroker) *rawClient {
-		b.pretend("127.0.0.1")
+		b.pretend("127.0.0.1", "127.0.0.1")
 		p, err := dialTLS(b.t, b.SSL, b.pki.client(pkix.Name{CommonName: name}))
 		if err != nil {
 			return nil
@@ -352,6 +382,18 @@ func TestWhoMayDoWhat(t *testing.T) {
 				t.Errorf("got the accidents %q, want some = %t", accidents, !got)
 			}
 		})
+	}
+}
+
+func TestDenialOfAStrangerNamesTheRemedies(t *testing.T) {
+	t.Parallel()
+	b := startAccessBroker(t, 1, "admin", "alice")
+	// The web UI, which is open on the container's host, must not suggest commands without a login.
+	expectEqual(t, "anonymous_admin", getJSON[admin.Status](t, b.Broker, "/v1/status").AnonymousAdmin, false)
+	p := throughAdvertisedProxy(b)
+	got := deref(p.alterAll(1, true, entry("dave", set("producer_byte_rate", 1e9)))[0].ErrorMessage)
+	if !strings.Contains(got, "log in as admin, or set super.users=User:admin;User:ANONYMOUS") {
+		t.Errorf("got %q, want both remedies", got)
 	}
 }
 

@@ -53,7 +53,9 @@ func (s *Session) Principal() kafka.Principal {
 // Caller identifies the client to the authorizer.
 func (s *Session) Caller() auth.Caller {
 	l := s.login.Load()
-	return auth.Caller{Principal: s.Principal(), Addr: s.addr, LoggedIn: l != nil, Delegated: l.DelegationTokenID() != ""}
+	return auth.Caller{
+		Principal: s.Principal(), Addr: s.addr, Local: s.isLocal, LoggedIn: l != nil, Delegated: l.DelegationTokenID() != "",
+	}
 }
 
 // LoggedIn returns the SASL user of a session, so that the sessions of revoked users can
