@@ -187,9 +187,9 @@ Quota configs for user-principal 'alice', the default client-id are producer_byt
   kill -9 "$broker_pid" && wait "$broker_pid" 2>/dev/null
   start_broker "${settings[@]}"
   described "and after a crash" "$set"
-  start_broker --credentials-file "$work/credentials.json"
+  start_broker --credentials-file "$work/credentials.json" --quota-model user
   same "kept: the user model shows the file alone" "Quota configs for user-principal 'carol' are $file" "$(configs --describe --entity-type users)"
-  has "kept: and says what is not in force" "$(cat "$broker_log")" '"warn".*quotas stored in the data directory are not enforced.*[^0-9]4[^0-9]'
+  has "kept: and says what is not in force" "$(curl -s "http://$http/metrics")" '^kaasd_quota_inactive_entities 4$'
   start_broker "${settings[@]}"
   described "and the kafka model brings it back" "$set"
   for key in producer_byte_rate request_percentage; do configs --alter --user carol --delete-config $key >/dev/null; done

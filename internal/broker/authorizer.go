@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -9,13 +8,9 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
-	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
-	"kaasd/internal/storage"
-	"kaasd/internal/storage/segment"
-	"kaasd/internal/storage/vfs"
 )
 
 // authorizer returns the configured authorizer.
@@ -56,23 +51,6 @@ func checkTenantsAuthorizer(cfg *Config, image *metadata.Image) error {
 	return nil
 }
 
-// checkAuthorizerBeforeStart is checkAuthorizer for a single node's data directory, which it does not change. The
-// operator can thus undo an upgrade. What it cannot read is left to the check after the recovery.
-func checkAuthorizerBeforeStart(cfg *Config) (refusal error) {
-	if cfg.Access.Enabled || cfg.Cluster.Enabled() || cfg.DataDir == config.InMemory {
-		return nil
-	}
-	log := storage.Partition{TopicPartition: metadata.LogPartition, ID: metadata.LogID}
-	_ = segment.Peek(cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir, log, metadata.LogConfig(), func(l storage.Log) error {
-		image, err := metadata.ReadImage(context.Background(), l)
-		if err == nil {
-			refusal = checkAuthorizer(cfg, image)
-		}
-		return err
-	})
-	return refusal
-}
-
 // watchAuthorizer fails, and so stops the broker, once another broker has stored a tenant that needs the authorizer.
 // An ALLOW rule only gets a log line, because one command must not stop the brokers that have yet to get the setting.
 func (b *Broker) watchAuthorizer(ctx context.Context) error {
@@ -105,14 +83,17 @@ func (b *Broker) watchAuthorizer(ctx context.Context) error {
 	}
 }
 
-// warnAboutAdministrators follows the credentials file. It warns if no login may administer, or if every login may.
-// It does not repeat its last warning.
+// warnAboutAdministrators follows the credentials file. It warns if no login may administer, or if every login
+// or every client may. It does not repeat its last warning.
 func (b *Broker) warnAboutAdministrators(file *credstore.Snapshot) {
 	warning := b.cfg.NoAdministrator(file, b.metadata.Image())
 	anyUser := auth.Caller{Principal: kafka.User(""), LoggedIn: true}
 	if b.cfg.Access.AllowEveryoneIfNoACL && b.cfg.HasLogins() && b.handlers.Authorizer.Authorize(anyUser, kafka.OpAlterConfigs, kafka.Cluster) {
 		warning = "allow.everyone.if.no.acl.found: every login can change quotas, users and ACLs " +
 			`(give the cluster its rules, as in step 1 of "Name the authorizer" in docs/security.md)`
+	}
+	if _, err := b.cfg.CheckLoginsAreAsked(file); err != nil {
+		warning = err.Error()
 	}
 	if last := b.adminWarning.Swap(warning); warning != "" && last != warning {
 		b.log.Warn(warning)

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -9,8 +10,10 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/config"
+	"kaasd/internal/metadata"
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
@@ -27,7 +30,7 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	if cfg.Cluster.Enabled() {
 		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
-	err := errors.Join(checkDataDir(cfg), checkAuthorizerBeforeStart(&cfg), clusterErr, b.openCredentials(),
+	err := errors.Join(checkDataDir(cfg), checkStoredBeforeStart(&cfg), clusterErr, b.openCredentials(),
 		b.openCertificates(), b.openOAuth(),
 		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
 	if err == nil {
@@ -35,6 +38,29 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		b.warnAboutUnknownUsers(b.credentials.Snapshot())
 	}
 	return err
+}
+
+// checkStored returns an error if the settings would leave stored tenants, ACLs or quotas without effect.
+func checkStored(cfg *Config, image *metadata.Image) error {
+	return errors.Join(checkAuthorizer(cfg, image), checkQuotaModel(cfg, image))
+}
+
+// checkStoredBeforeStart is checkStored for a single node's data directory, which it does not change. The
+// operator can thus undo an upgrade. What it cannot read is left to the check after the recovery.
+func checkStoredBeforeStart(cfg *Config) (refusal error) {
+	acceptsAll := cfg.Access.Enabled && !cfg.HasUnchosenUserModel()
+	if acceptsAll || cfg.Cluster.Enabled() || cfg.DataDir == config.InMemory {
+		return nil
+	}
+	log := storage.Partition{TopicPartition: metadata.LogPartition, ID: metadata.LogID}
+	_ = segment.Peek(cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir, log, metadata.LogConfig(), func(l storage.Log) error {
+		image, err := metadata.ReadImage(context.Background(), l)
+		if err == nil {
+			refusal = checkStored(cfg, image)
+		}
+		return err
+	})
+	return refusal
 }
 
 // checkStorageLimits compares the limits in the files with the size of the data directory's disk.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"maps"
 
 	"go.uber.org/zap"
@@ -8,6 +9,7 @@ import (
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 )
@@ -19,6 +21,15 @@ func (b *Broker) inactiveQuotas() int {
 		return 0
 	}
 	return b.metadata.Image().QuotaCount()
+}
+
+// checkQuotaModel returns an error if the default model would lift the quotas that the kafka model has stored.
+func checkQuotaModel(cfg *Config, image *metadata.Image) error {
+	if n := image.QuotaCount(); n > 0 && cfg.HasUnchosenUserModel() {
+		return &BadSetting{"quota.model", fmt.Errorf("the default quota.model would not enforce the stored quotas (entities: %d; "+
+			"set quota.model=kafka to enforce them, or quota.model=user to ignore them)", n)}
+	}
+	return nil
 }
 
 // maxOverrideWarnings limits the log lines of one reload.

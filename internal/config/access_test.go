@@ -1,11 +1,14 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/credstore"
 )
 
 // wantWarnings checks that a configuration has exactly one warning with each text, and no other.
@@ -104,6 +107,45 @@ func TestTokensAndCertificatesAdmitUnknownUsers(t *testing.T) {
 		cfg := mustLoad(t, append([]string{"--credentials-required-for=" + c.required}, c.input...)...)
 		if got := cfg.AdmitsUnknownUsers(); got != c.want {
 			t.Errorf("%q with entries for %q: got %t, want %t", c.input, c.required, got, c.want)
+		}
+	}
+}
+
+func TestLoginsThatNoListenerAsksFor(t *testing.T) {
+	const (
+		password    = `{"username":"a","authType":"plain","plainPassword":"secret"}`
+		certificate = `{"username":"b","authType":"tls","tlsCN":"b"}`
+		quotaOnly   = `{"username":"c","authType":"external","quotas":{"producerByteRate":1}}`
+		image       = ImageVariable + "=plain "
+		ssl         = "--tls-cert-file=c --tls-key-file=k --tls-client-ca-file=ca --listeners=SSL://"
+	)
+	for _, c := range []struct {
+		input, user string
+		isOpen      bool
+		remedy      string
+	}{
+		{image, password, true, "set listeners=SASL_PLAINTEXT://:9092"},
+		{image, certificate, true, "set listeners="},
+		{image + "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092", password, true, "set listeners="},
+		{"", password, false, "set listeners=SASL_PLAINTEXT://localhost:9092"},
+		{image, quotaOnly, false, ""},
+		{image + "KAFKA_LISTENERS=PLAINTEXT://:9092", password, false, ""},
+		{image + "--listeners=PLAINTEXT://:9092", certificate, false, ""},
+		{image + "--listener-security-protocol-map=PLAINTEXT:SASL_PLAINTEXT", password, false, ""},
+		{ssl + ":1", certificate, true, "set ssl.client.auth=required"},
+		{ssl + "localhost:1", certificate, false, "set ssl.client.auth=required"},
+		{ssl + ":1", password, false, ""},
+		{ssl + ":1 --ssl-client-auth=none", certificate, false, ""},
+		{ssl + ":1 --ssl-client-auth=required", certificate, false, ""},
+		{ssl + ":1 KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH=none", certificate, false, ""},
+	} {
+		file, _, err := credstore.Parse([]byte(`{"users":[` + c.user + `]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		isOpen, err := mustLoad(t, strings.Fields(c.input)...).CheckLoginsAreAsked(file)
+		if isOpen != c.isOpen || (err == nil) != (c.remedy == "") || !strings.Contains(fmt.Sprint(err), c.remedy) {
+			t.Errorf("%s with %s: got %t and %v, want %t and %q", c.input, c.user, isOpen, err, c.isOpen, c.remedy)
 		}
 	}
 }

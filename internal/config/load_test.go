@@ -107,6 +107,7 @@ func describeLoad(t *testing.T, s Sources) []string {
 		}
 		return strings.Split(map[bool]string{true: "file error: ", false: "usage error: "}[e.InFile]+err.Error(), "\n")
 	}
+	c.Unchosen = Unchosen{} // nearly every case would repeat it
 	lines := changedFields("", reflect.ValueOf(Default()), reflect.ValueOf(c.Broker))
 	if ignored := append(c.DroppedListeners, c.Ignored...); len(ignored) > 0 {
 		lines = append(lines, "ignored: "+strings.Join(ignored, " "))

@@ -30,6 +30,9 @@ func (c *Config) Warn(log *zap.Logger) {
 		}
 	}
 	c.WarnAboutUsers(log, users)
+	if _, err := c.CheckLoginsAreAsked(users); err != nil {
+		log.Warn(err.Error())
+	}
 	if text := c.NoAdministrator(users, nil); text != "" {
 		log.Warn(text)
 	}

@@ -19,7 +19,7 @@ func TestAuthenticationWarnings(t *testing.T) {
 	for flags, want := range map[string][]string{
 		"":                                       {"every client is User:ANONYMOUS"},
 		"--authorizer-class-name=":               {"every client is User:ANONYMOUS", "no authorizer"},
-		"--credentials-file=users":               {"every client is User:ANONYMOUS"},
+		"--credentials-file=users":               {"every client is User:ANONYMOUS", "but no listener asks for one"},
 		"--ssl-client-auth=required":             {"every client is User:ANONYMOUS", "no listener uses TLS"},
 		"--listeners=SSL://:1 --tls-cert-file=c": {"every client is User:ANONYMOUS"},
 		mtls:                                     nil,

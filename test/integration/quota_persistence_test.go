@@ -57,7 +57,7 @@ func TestQuotasSurviveRestart(t *testing.T) {
 	}, kafkaModel)
 }
 
-// The user model warns about quotas that the kafka model stored, and neither applies nor
+// The user model counts the quotas that the kafka model stored, and neither applies nor
 // changes them.
 func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 	t.Parallel()
@@ -76,10 +76,7 @@ func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 	if got := admin.allQuotas(); len(got) != 0 {
 		t.Errorf("active quotas in the user model = %v, want none", got)
 	}
-	warnings := lines.FilterMessageSnippet("quota.model=kafka").All()
-	if len(warnings) != 1 || warnings[0].ContextMap()["entities"] != int64(3) {
-		t.Errorf("got warnings %+v, want one with entities=3", warnings)
-	}
+	expectEqual(t, "inactive entities", scrape(t, b).sum("kaasd_quota_inactive_entities"), 3)
 	for _, user := range []string{"alice", "bob"} {
 		admin.alter(user, set(kafka.ProducerByteRate, 7))
 	}
