@@ -81,6 +81,15 @@ func TestGateRepeatsOnlyTestsAndOnlyOnce(t *testing.T) {
 	r.wantRan("install", "lint")
 }
 
+func TestGateRepeatsNoFailureOfTheStorage(t *testing.T) {
+	r := newRepository(t)
+	for _, name := range []string{"storage", "storage/segment"} {
+		r.mock("test", `rm mock/test; printf 'FAIL\tkaasd/internal/`+name+`\t1s\n'; exit 1`)
+		r.run(".ci/run", 1, "make test failed\n$")
+		r.wantRan("install", "lint", "test")
+	}
+}
+
 func TestGateNamesFlakyTests(t *testing.T) {
 	r := newRepository(t)
 	r.mock("test", `rm mock/test; printf -- '--- FAIL: TestA (1s)\nFAIL\nFAIL\tkaasd/a\t1s\npanic: x\nFAIL\tkaasd/b\t1s\nFAIL\n'; exit 1`)
