@@ -977,6 +977,24 @@ tests:
                 volume or I/O errors in `dmesg`. A restart does not help.
               runbook: docs/alerts.md#kaasddiskhung
       - {eval_time: 4m, alertname: KaasdDiskHung, exp_alerts: []}
+  - name: a failed flush outlasts a further restart, and ends after half an hour
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_storage_last_failed_flush_timestamp_seconds{instance="a"}', values: 0 0 120 0x40}
+      - {series: 'kaasd_storage_last_failed_flush_timestamp_seconds{instance="healthy"}', values: 0x43}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: KaasdDiskFlushFailed, exp_alerts: []}
+      - eval_time: 20m
+        alertname: KaasdDiskFlushFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: the disk of data.dir on a has failed a flush
+              description: >-
+                The broker has exited after an I/O error, or has met one during its start. It has recovered, but the disk may be
+                dying. Read `dmesg`, take a backup, and replace the disk. See docs/storage.md#failures.
+              runbook: docs/alerts.md#kaasddiskflushfailed
+      - {eval_time: 33m, alertname: KaasdDiskFlushFailed, exp_alerts: []}
   - name: a start time that varies by a second is no restart
     interval: 1m
     input_series:

@@ -117,7 +117,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		return nil
 	}
 	failed.reported = true
-	if !ready {
+	if !ready || errors.Is(failed.err, errFlushFailed) { // the store has logged the latter
 		return failed.err
 	}
 	if errors.Is(failed.err, watch.ErrReplacedMount) {

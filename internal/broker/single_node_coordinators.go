@@ -17,10 +17,12 @@ import (
 	"kaasd/internal/txn/local"
 )
 
-var errNoSpaceToLoad = kafka.Errorf(kafka.CoordinatorNotAvailable, "the broker needs free disk space to recover its groups and transactions")
+var errNotLoaded = kafka.Errorf(kafka.CoordinatorNotAvailable,
+	"the broker needs a working disk with free space to recover its groups and transactions")
 
 // openCoordinators creates and loads the group and transaction coordinators. If the disk has no space for their
-// recovery, they wait for runPostponed. The broker must start, or no topic could be deleted.
+// recovery, they wait for runPostponed. The broker must start, or no topic could be deleted. It also starts if a failed
+// sync has taken one of their logs offline.
 func (n singleNode) openCoordinators(store *segment.Store) error {
 	b := n.b
 	b.deadLetters = deadletter.NewWriter(b.deadLetterOptions())
@@ -29,9 +31,13 @@ func (n singleNode) openCoordinators(store *segment.Store) error {
 	b.createGroups(1, o)
 	b.producerIDs = txn.NewProducerIDs(b.metadata)
 	b.transactions = txn.NewShards(1, b.transactionOptions(n.participants()), b.log)
-	b.groups.Hold(errNoSpaceToLoad)
-	b.transactions.Hold(errNoSpaceToLoad)
+	b.groups.Hold(errNotLoaded)
+	b.transactions.Hold(errNotLoaded)
 	err := n.loadCoordinators(store)
+	if errors.Is(err, segment.ErrSync) {
+		b.log.Error("groups and transactions are unavailable (repair the disk, and restart the broker)", zap.Error(err))
+		return nil
+	}
 	if !errors.Is(err, vfs.ErrFull) {
 		return err
 	}
@@ -85,6 +91,7 @@ func (n singleNode) runPostponed(ctx context.Context) error {
 		switch err := n.loadCoordinators(b.store.(*segment.Store)); {
 		case err == nil:
 			b.log.Info("groups and transactions are available again")
+		case errors.Is(err, segment.ErrSync): // only a restart helps, and the store has logged it
 		case !errors.Is(err, vfs.ErrFull) && err.Error() != logged:
 			logged = err.Error()
 			b.log.Error("cannot recover groups and transactions; retrying", zap.Error(err))

@@ -61,7 +61,8 @@ func InUse(fsys vfs.FS, dir string) (bool, error) {
 func BackupProperties(source []byte) []byte {
 	var out []byte
 	for line := range strings.Lines(string(source)) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "lost.writes=") {
+		line = strings.TrimSpace(line)
+		if key, _, _ := strings.Cut(line, "="); line != "" && key != "lost.writes" && key != "failed.flush" {
 			out = fmt.Appendln(out, line)
 		}
 	}
@@ -121,7 +122,6 @@ func RecoverCopy(fsys vfs.FS, dir string, source []byte) error {
 	if err != nil || s.clean {
 		return err
 	}
-	p.lostWrites = true // markUnhealthy then has nothing to write
 	s.props.Store(&p)
 	s.epoch, s.validatedEpoch, s.metrics = p.epoch, p.validatedEpoch, newMetrics(nil)
 	names, err := fsys.ReadDir(dir)

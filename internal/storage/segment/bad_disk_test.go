@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -48,36 +47,48 @@ type modelLog struct {
 	tp      kafka.TopicPartition
 	id      kafka.TopicID
 	acked   map[int64]string
-	expired int64 // retention may have deleted the offsets below it
+	excused map[int64]bool // see syncLedger
+	expired int64          // retention may have deleted the offsets below it
 }
 
 // badDisk runs a store on a disk that fails, several times, and checks each start:
 //
 //   - The store opens, and so do its internal logs.
 //   - Every acknowledged record is readable, unless its log counts as offline or the store reports a loss.
+//   - The only records that a failed flush may take are those whose sync has overtaken it. The test counts them.
 //   - No log is offline and no loss is reported, unless a fault of that run explains it.
 type badDisk struct {
 	t      *testing.T
 	rng    *rand.Rand
 	faults diskFaults
 	fs     *vfs.Crash
+	syncs  *syncLedger // of the last start
+	counts *historyCounts
 	logs   []*modelLog
 	serial int
 	full   bool // another program has filled the disk before the last start
 
 	keptFiles bool // a log has gone offline
 
+	hadFailedFlush, hadOvertaking bool
+	excusedRecords                int64
+
 	// These say what the faults since the last check may have caused.
 	destroyed bool // a bad block has had durable bytes, or the store cannot know that it has not
 	lastGroup bool // it has had the last group of a run, which looks like one that was never acknowledged
 	unnoted   bool // the process has died before it could note a failed flush, so a torn tail looks like damage
+	overtaken bool // a sync has overtaken a failed flush, so the store may report a loss
+	cutShort  bool // the process has then died, or its disk has failed again, before it could note that
 	noSpare   bool // the space has vanished after a recovery had freed the spare file
 }
 
-func newBadDisk(t *testing.T, seed uint64, faults diskFaults) *badDisk {
-	d := &badDisk{t: t, rng: rand.New(rand.NewPCG(seed, 7)), faults: faults, fs: vfs.NewCrash("/data")}
+// historyCounts sums up the histories of a test.
+type historyCounts struct{ all, failedFlush, overtaken, excused, excusedRecords atomic.Int64 }
+
+func newBadDisk(t *testing.T, seed uint64, faults diskFaults, counts *historyCounts) *badDisk {
+	d := &badDisk{t: t, counts: counts, rng: rand.New(rand.NewPCG(seed, 7)), faults: faults, fs: vfs.NewCrash("/data")}
 	for i, tp := range []kafka.TopicPartition{orders, other, {Topic: "expiring"}, groupLog, metadataLog} {
-		d.logs = append(d.logs, &modelLog{tp: tp, id: kafka.TopicID{byte(i + 1)}, acked: map[int64]string{}})
+		d.logs = append(d.logs, &modelLog{tp: tp, id: kafka.TopicID{byte(i + 1)}, acked: map[int64]string{}, excused: map[int64]bool{}})
 	}
 	return d
 }
@@ -89,6 +100,38 @@ func (d *badDisk) options() Options {
 	o.WALBytes = 640 << 10
 	o.DiskReserve = 0
 	return o
+}
+
+// openStore starts a process. One of its first syncs may fail.
+func (d *badDisk) openStore() (*Store, error) {
+	d.syncs = newSyncLedger(d.fs)
+	if d.happens(failedFlush) && d.rng.IntN(2) == 0 {
+		d.failFlush(30)
+	}
+	o := d.options()
+	o.FS = d.syncs
+	s, err := Open(o, nop, nil)
+	d.syncs.failure = nil
+	if failed, _ := d.syncs.state(); failed {
+		d.hadFailedFlush = true
+		d.unnoted = d.unnoted || err != nil
+		if err == nil && s.Healthy() != nil { // after the recovery
+			terminate(s)
+			return nil, s.Healthy()
+		}
+		d.syncs.failed, d.syncs.unseen, d.syncs.returned = false, false, false
+	}
+	d.syncs.store.Store(s)
+	return s, err
+}
+
+// failFlush lets one of the next syncs fail, and lose a quarter of the unsynced blocks.
+func (d *badDisk) failFlush(within int) {
+	rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
+	d.syncs.failFlush(vfs.FailedFlush{
+		Skip: rng.IntN(within), Evicts: rng.IntN(2) == 0, Loses: func(vfs.Block) bool { return rng.IntN(4) == 0 },
+	})
+	d.syncs.delay = []time.Duration{0, time.Microsecond, 3 * time.Second}[rng.IntN(3)]
 }
 
 func (d *badDisk) open(s *Store, m *modelLog) storage.Log {
@@ -108,6 +151,7 @@ func (d *badDisk) produce(s *Store) {
 		m      *modelLog
 		l      storage.Log
 		offset int64
+		serial int
 		value  string
 	}
 	var batches []sent
@@ -120,10 +164,10 @@ func (d *badDisk) produce(s *Store) {
 			size += maxCopyBytes
 		}
 		d.serial++
-		value := strconv.Itoa(d.serial) + strings.Repeat("x", size)
+		value := taggedValue(d.serial, strings.Repeat("x", size))
 		l := d.open(s, m)
 		if a, err := l.Append(record.NewBuilder(record.None).Add(noon.UnixMilli(), nil, []byte(value)).Batch(), noon); err == nil {
-			batches = append(batches, sent{m, l, a.BaseOffset, value})
+			batches = append(batches, sent{m, l, a.BaseOffset, d.serial, value})
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
@@ -146,6 +190,9 @@ func (d *badDisk) produce(s *Store) {
 	if took := time.Since(start); took > waitLimit {
 		d.t.Errorf("a wait has taken %v, beyond its deadline", took)
 	}
+	for _, b := range batches {
+		b.m.excused[b.offset] = d.syncs.excuses(b.serial)
+	}
 }
 
 // work runs a store until it stops or the disk's crash point comes.
@@ -153,23 +200,9 @@ func (d *badDisk) work(s *Store) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
-	var flushFailed atomic.Bool
 	ending := d.rng.IntN(4)
 	if d.happens(failedFlush) {
-		rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
-		skip, evicts := rng.IntN(20), rng.IntN(2) == 0
-		// A sync can overtake the error of the failed one. The repair covers that, unless a second fault comes
-		// first (see unconfirmedSync). If one may come, the store learns of the failure as it happens.
-		secondFault := evicts || ending > 0 || d.faults&failedWrites != 0
-		d.fs.FailFlush(vfs.FailedFlush{
-			Skip: skip, Evicts: evicts,
-			Loses: func(vfs.Block) bool {
-				if !flushFailed.Swap(true) && secondFault {
-					s.flushes.failures.Add(1)
-				}
-				return rng.IntN(4) == 0
-			},
-		})
+		d.failFlush(20)
 	}
 	if ending > 0 {
 		d.fs.CutAt(len(d.fs.Calls())+1+d.rng.IntN(250), d.rng.IntN(6000))
@@ -178,6 +211,7 @@ func (d *badDisk) work(s *Store) {
 		d.breakWrites()
 		d.produce(s)
 		synctest.Wait()
+		d.syncs.settle()
 		if ending == 0 {
 			d.checkRunning(s)
 		}
@@ -194,15 +228,23 @@ func (d *badDisk) work(s *Store) {
 			}
 		}
 	}
-	d.keptFiles = d.keptFiles || flushFailed.Load() && s.OfflineLogs() > 0
+	d.keptFiles = d.keptFiles || s.broken.Load() != nil
 	if ending > 0 {
 		d.fs.Cut()
 	}
 	cancel()
-	<-stopped
+	err := <-stopped
 	d.fs.Cut()
+	failed, overtaken := d.syncs.state()
+	if failed && err == nil {
+		d.t.Error("Run has succeeded after a failed flush")
+	}
+	d.hadFailedFlush = d.hadFailedFlush || failed
+	d.hadOvertaking = d.hadOvertaking || overtaken
+	d.overtaken = d.overtaken || overtaken || s.flushes.overtaken.Load() // it cannot know when during its call the flush failed
+	d.cutShort = ending > 0
 	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
-	d.unnoted = flushFailed.Load() && p.bootID != ""
+	d.unnoted = failed && p.bootID != ""
 }
 
 // breakWrites lets the writes of segments fail until its next call, or lets another program fill the volume.
@@ -356,14 +398,18 @@ func (d *badDisk) start() *Store {
 			d.fs.Fill()
 		}
 		if !d.happens(interruptedRecovery) {
-			s, err := Open(d.options(), nop, nil)
+			s, err := d.openStore()
+			if errors.Is(err, ErrSync) { // of meta.properties or the data directory, so the operator starts it again
+				d.crash()
+				continue
+			}
 			if err != nil && !d.asksForRestore(err) {
 				d.t.Fatal(err)
 			}
 			return s
 		}
 		d.fs.CutAt(1+d.rng.IntN(60), d.rng.IntN(6000))
-		if s, err := Open(d.options(), nop, nil); err == nil {
+		if s, err := d.openStore(); err == nil {
 			_ = d.open(s, d.logs[4]).(*Log).ready()
 			d.fs.Cut()
 			terminate(s)
@@ -381,7 +427,7 @@ func (d *badDisk) asksForRestore(err error) bool {
 // check reports whether the history can go on.
 func (d *badDisk) check(s *Store) bool {
 	t := d.t
-	offline, missing := 0, 0
+	offline, missing, excused := 0, 0, 0
 	for _, m := range d.logs {
 		l := d.open(s, m)
 		if _, err := l.Epochs(); err != nil {
@@ -397,7 +443,9 @@ func (d *badDisk) check(s *Store) bool {
 			if stored[offset] == m.acked[offset] {
 				continue
 			}
-			if offset >= min(start, m.expired) {
+			if offset >= min(start, m.expired) && m.excused[offset] {
+				excused++
+			} else if offset >= min(start, m.expired) {
 				missing++
 				t.Logf("%v lacks offset %d", m.tp, offset)
 			}
@@ -413,17 +461,34 @@ func (d *badDisk) check(s *Store) bool {
 		t.Fatalf("%d acknowledged records are lost, although the disk has kept them", missing)
 	case missing > 0 && !reported && !d.lastGroup:
 		t.Fatalf("%d acknowledged records are lost without a report", missing)
-	case reported && !d.destroyed && !d.unnoted:
+	case excused > 0 && !reported && !d.cutShort:
+		t.Fatalf("%d records whose sync has overtaken a failed flush are lost without a report", excused)
+	case reported && !d.destroyed && !d.unnoted && !d.overtaken:
 		t.Fatalf("got the losses %+v, although nothing is lost", lossesOf(s))
 	}
+	d.excusedRecords += int64(excused)
 	if offline == 0 && !d.destroyed {
 		must(t, s.AcknowledgeLostWrites())
-		d.unnoted = false
+		d.unnoted, d.overtaken = false, false
 	}
 	return !d.destroyed
 }
 
+// count adds the history to the sums.
+func (d *badDisk) count() {
+	d.counts.all.Add(1)
+	d.counts.excusedRecords.Add(d.excusedRecords)
+	for sum, applies := range map[*atomic.Int64]bool{
+		&d.counts.failedFlush: d.hadFailedFlush, &d.counts.overtaken: d.hadOvertaking, &d.counts.excused: d.excusedRecords > 0,
+	} {
+		if applies {
+			sum.Add(1)
+		}
+	}
+}
+
 func (d *badDisk) run() {
+	defer d.count()
 	for run := range 4 {
 		d.t.Logf("run %d", run)
 		s := d.start()
@@ -444,6 +509,7 @@ func (d *badDisk) run() {
 func TestBadDiskCostsNoRecord(t *testing.T) {
 	soak.NeverRaced(t)
 	t.Parallel()
+	var counts historyCounts
 	for name, faults := range map[string]diskFaults{
 		"failed flush": failedFlush, "bad blocks": badBlocksAtCut, "vanishing space": vanishingSpace,
 		"interrupted recovery": interruptedRecovery, "reordered removals": reorderedRemovals, "hangs": hangs,
@@ -455,8 +521,10 @@ func TestBadDiskCostsNoRecord(t *testing.T) {
 		}
 		for seed := range runs {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { newBadDisk(t, seed, faults).run() })
+				synctest.Test(t, func(t *testing.T) { newBadDisk(t, seed, faults, &counts).run() })
 			})
 		}
 	}
+	t.Logf("%d histories, %d with a failed flush, %d with a sync that has overtaken it; %d have lost %d excused records",
+		counts.all.Load(), counts.failedFlush.Load(), counts.overtaken.Load(), counts.excused.Load(), counts.excusedRecords.Load())
 }

@@ -158,7 +158,7 @@ func (l *Log) currentEntry() *checkpointEntry {
 		return nil
 	}
 	m := &checkpointEntry{
-		id: l.id, tp: l.tp, start: l.start.Load(), recoveryPoint: l.confirmed(l.recoveryPoint), end: l.end.Load(), epoch: l.epoch,
+		id: l.id, tp: l.tp, start: l.start.Load(), recoveryPoint: l.recoveryPoint, end: l.end.Load(), epoch: l.epoch,
 		size: list[len(list)-1].size.Load(), bytes: sizeOf(list), oldest: -1, firstUnstable: l.firstUnstable.Load(),
 	}
 	if ts := list[0].maxTS.Load(); ts != unknownTimestamp {

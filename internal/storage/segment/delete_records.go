@@ -18,6 +18,16 @@ func (l *Log) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	if err := l.ready(); err != nil {
 		return -1, err
 	}
+	// The snapshot that replaces an internal log's records must depend neither on the WAL, nor on a sync that has overtaken
+	// a failed flush. Damage would then take the whole state, and not only its latest changes.
+	if l.tp.IsInternal() {
+		if err := l.sync(true); err != nil && !transient(err) {
+			return -1, err
+		}
+		if err := l.store.flushes.confirm(); err != nil {
+			return -1, kafka.Hide(kafka.KafkaStorageError, err)
+		}
+	}
 	l.syncMu.Lock()
 	start, err := l.persistStart(offset)
 	l.syncMu.Unlock()
@@ -43,13 +53,6 @@ func (l *Log) persistStart(offset int64) (int64, error) {
 	}
 	if f := l.failed.Load(); f != nil {
 		return -1, f.err
-	}
-	// The snapshot that replaces an internal log's records must not depend on the WAL. Damage there would
-	// then take the whole state, and not only its latest changes.
-	if l.tp.IsInternal() {
-		if err := l.syncLocked(true); err != nil && !transient(err) {
-			return -1, err
-		}
 	}
 	var err error
 	if l.store.strict(l.tp) { // these records may be the only proof that a directory is obsolete; see sortOut

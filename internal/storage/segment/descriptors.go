@@ -47,7 +47,7 @@ func (s *Store) reclaimDescriptor() {
 }
 
 // closeFlushed closes the files whose fsync has succeeded, after the rest of the log's sync has found no
-// descriptor. If they stayed open until that rest succeeds, such logs could hold all descriptors
+// descriptor or space. If they stayed open until that rest succeeds, such logs could hold all descriptors
 // forever. The caller holds syncMu and mu.
 func (l *Log) closeFlushed() {
 	for _, seg := range l.unsyncedSegments() {

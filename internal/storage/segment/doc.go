@@ -11,11 +11,11 @@
 //	  meta.properties               version, cluster.id, node.id, leader.epoch,
 //	                                created.ms, validated.epoch, boot.id,
 //	                                all.synced, lost.writes, lost.epoch, wal.epoch,
-//	                                guessed.ids
+//	                                guessed.ids, failed.flush
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  wal/                          see package wal; has no groups after a clean shutdown
-//	    spare, spare-writes         hold space for a replay and for writes, but have no size; see spare.go
+//	    spare                       holds space for the metadata and a replay, but has no size; see spare.go
 //	  .control/                     while the broker runs; see package control
 //	  .backup.<kind>, .linked/      times of backups, and a linked one; see package backup
 //	  <topic>-<partition>/
@@ -54,7 +54,9 @@
 //
 // # Durability
 //
-// A sync persists, in order: each newly sealed segment with its indexes and
+// A sync is an fsync of a file, or all of those of one log. A flush empties the disk's own cache, as each sync does.
+//
+// A log's sync persists, in order: each newly sealed segment with its indexes and
 // producer snapshot; the active segment; the directory entries.
 // It then advances the recovery point. Data and index files below that point
 // need no verification.
@@ -73,8 +75,9 @@
 // (wal_replay.go). Only then does wal.epoch move past the old runs. If one log fails, all of their files
 // stay for the next startup. boot.id and all.synced describe the crashed run until then too (endRecovery).
 //
-// A replay needs the space that the crash has taken from the segments. The spare file holds it, and
-// a recovery frees that first. A log whose replay does not fit all the same is offline until it does.
+// A replay needs the space that the crash has taken from the segments. A recovery frees the spare file first, but cannot
+// rely on its blocks. What finds no space goes to the log's write buffer, and the old files of the WAL stay until its
+// sync. A log that needs a further file, or more memory than the buffers have, is offline until there is space.
 //
 // After a crash, a block that the disk cannot read counts as one with a wrong checksum. In a segment, it is
 // reported as a loss unless the WAL replaces it.
@@ -89,7 +92,7 @@
 //
 // A clean shutdown syncs every log, saves indexes and snapshots for large active
 // segments, writes the checkpoint, and finally writes the marker. The next
-// startup rewrites meta.properties, removes the marker and loads logs lazily.
+// startup rewrites meta.properties, removes the marker and loads logs lazily. A full disk only omits the marker.
 //
 // All logs share one leader epoch, which every startup increments. It is also at
 // least the directory's age in seconds, because a restored backup does not know the
@@ -108,9 +111,8 @@
 // Whatever hands the file to the kernel must stop at fileSize instead of size. A log needs no
 // descriptor before that write, and keeps one from then until its sync.
 //
-// A second spare file holds the buffers' space, so that they can be written on a full volume. If such a write
-// fails all the same, the log keeps the buffer and its copies in the WAL, serves reads, and rejects appends.
-// It counts as offline until a write succeeds.
+// If that write finds no space or descriptor, the log keeps the buffer and its copies in the WAL, serves reads, and
+// rejects appends. After any other error it goes offline, and the WAL keeps only the files that have its copies.
 //
 // # Deleting old segments
 //
@@ -127,21 +129,23 @@
 // # Failed syncs
 //
 // A sync flushes the cache of the whole disk. If that fails, the disk may have lost unsynced blocks of any
-// file, and only the caller gets an error. So the store counts the failed syncs of all files (flush_watch.go).
-// After one, each log checks its unsynced batches and writes them again before its next sync, which follows at
-// once (flush_repair.go). If the page cache has lost them too, the log goes offline, and the WAL keeps its copies.
+// file, and only the caller gets an error. So every later sync of the store fails too (flush_watch.go). The store rejects
+// all requests, notes the failure in meta.properties, and its owner exits (failed_flush.go). It is then as if killed.
+// A start goes on instead, and takes only a log offline that fails again (recoverLogs).
 //
-// A sync that has overlapped the failure is repeated. Its error can come late, so neither the checkpoint nor
-// the WAL's release relies on a sync until all that have overlapped it have ended. Producers do rely on it. If the
-// page cache drops its blocks before the repetition, their records are lost, and the store reports that. A power
-// failure in that moment loses them without a report. Waiting would put a backfill's syncs into every acknowledgement.
+// The error can come late, after another sync has succeeded. So whatever drops a copy of a batch first waits for the
+// running syncs: the checkpoint, the WAL's release, the cleaner, and the trim of an internal log to its snapshot.
+// Producers do not, because that would put a backfill's syncs into every acknowledgement. If a sync has overtaken the
+// failure, the store sets lost.writes.
 //
-// After a file's own failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
-// next process, but no later sync writes them. So the log goes offline, and recovery takes these
+// A sync that finds no space is no failed flush, and takes only its own log offline.
+//
+// After a failed sync, Linux marks the unwritten pages clean. They stay readable, even for the
+// next process, but no later sync writes them. So recovery takes these
 // steps for each segment with batches above the recovery point (recover_rewrite.go):
 //
 //  1. It writes those bytes over themselves. They do not change, so a crash here harms nothing.
-//  2. It syncs them. A failure takes the log offline again.
+//  2. It syncs them. A failure takes the log offline.
 //  3. Only then does it verify them. A page that was evicted before step 1 thus ends the log.
 //
 // Every recovery does so. A failing disk may not have stored lost.writes, and a container can get
@@ -217,16 +221,19 @@
 //
 // # Lock order
 //
-//	Log.syncMu     held during a sync or early write, the first use, a swap or a deletion of files
-//	Log.mu         appends, rolls and the segment list; held during writes
-//	segment.mu     the open file and its reference count
-//	segment.idxMu  the live index
+//	Store.checkpointMu, Store.releasing   one checkpoint, and one release of the WAL; never both
+//	Log.syncMu                            a sync or early write, the first use, a swap or a deletion of files
+//	a slot of Store.turns or Store.syncs
+//	writeCache.flushing                   a flush of the disk's cache
+//	Log.mu                                appends, rolls and the segment list; held during writes
+//	Store.propsMu, spare.mu               in that order; held during their writes
+//	remover.removing                      a removal
+//	segment.mu, segment.idxMu             the open file and its reference count; the live index
+//	committer.mu, groupCommit.mu          in that order
 //
-// Store.propsMu and the locks of the spare files and the remover follow Log.mu.
-// Then come committer.mu and groupCommit.mu, in that order. Store.mu, fileCache.mu, indexCache.mu and
-// WaiterSet.mu come last. The backlog follows committer.mu, and precedes only the locks of Store.turns.
-// A slot of Store.turns or Store.syncs is taken between Log.syncMu and Log.mu. The locks of Store.cache
-// follow such a slot.
+// The other locks come last, and are never held during I/O: Store.mu, fileCache.mu, indexCache.mu, positionCache.mu,
+// remover.mu, writeCache.mu, flushWatch.mu, wal.Writer.mu, WaiterSet.mu, and writeBuffer.mu before writeBudget.mu.
+// The backlog follows committer.mu, and precedes only the locks of Store.turns.
 // Two paths go against this order and use TryLock: fileCache locks a segment to
 // close it, and producer.Limiter locks another log to evict a producer. The WAL's writer
 // waits for no lock of a Log.

@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -50,16 +51,13 @@ func TestFirstWriteAfterRestartUsesTheWAL(t *testing.T) {
 func TestCheckpointDoesNotPassUnsavedEpochs(t *testing.T) {
 	const temp = "orders-0/" + epochFile + vfs.TempSuffix
 	for call, injected := range map[string]error{
-		"create " + temp: vfs.ErrDescriptors, "write " + temp: vfs.ErrFull, "sync " + temp: errInjected, "rename " + temp: errInjected,
+		"create " + temp: vfs.ErrDescriptors, "write " + temp: vfs.ErrFull, "sync " + temp: syscall.ENOSPC, "rename " + temp: errInjected,
 	} {
 		t.Run(call, func(t *testing.T) {
 			c := vfs.NewCrash("/data")
 			s, logs := restarted(t, c, 2)
 			appendToAll(t, logs, "again")
 			s.syncAll()
-			if strings.HasPrefix(call, "sync ") { // its failure would also fail a save that overlaps it
-				must(t, logs[1].saveEpochs())
-			}
 			failCalls(c, call, injected)
 			err := s.checkpoint()
 			if errors.Is(err, injected) != transient(injected) || (s.Healthy() == nil) != transient(injected) {

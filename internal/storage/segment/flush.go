@@ -178,7 +178,7 @@ func (f *flusher) syncAlone(l *Log) {
 		<-turn
 	}
 	defer f.slots.Release()
-	_ = l.syncUnconfirmed(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
+	_ = l.sync(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
 }
 
 // forEach calls do for several logs at once.

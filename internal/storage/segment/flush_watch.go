@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -12,121 +13,98 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// maxSyncAttempts bounds how often the failures of other syncs make one begin again.
-const maxSyncAttempts = 3
+// ErrSync marks the error of a sync that may have lost writes.
+var ErrSync = errors.New("a sync has failed")
 
-var errFlushFailed = errors.New("a flush of the disk has failed meanwhile, and may have lost these writes")
-
-// flushWatch sees every sync of a store, and counts those that fail. It is safe for concurrent use.
+// flushWatch sees every sync of a store. It is safe for concurrent use.
 //
 // A sync flushes the cache of the whole disk, but only its caller gets an error. The disk may then have lost
-// unsynced blocks of any file, whose own sync succeeds later.
+// unsynced blocks of any file, whose own sync would succeed. So after a failed flush, every sync fails.
 type flushWatch struct {
-	failures atomic.Uint64
-	failed   chan error // has the cause of a failure that the store has not dealt with
+	cause     atomic.Pointer[failure] // of the first failed flush; set with mu
+	overtaken atomic.Bool             // a sync has succeeded while a failed flush had not returned
+	failed    chan struct{}           // closed once cause is set
 
-	mu      sync.Mutex
-	running map[*flushCall]bool
-}
-
-// flushCall is one sync of a file or directory.
-type flushCall struct {
-	done   chan struct{}
-	failed bool // set before done is closed
+	mu        sync.Mutex
+	running   map[chan struct{}]bool // each is closed when its sync has ended
+	successes uint64
 }
 
 func newFlushWatch() *flushWatch {
-	return &flushWatch{failed: make(chan error, 1), running: map[*flushCall]bool{}}
+	return &flushWatch{failed: make(chan struct{}), running: map[chan struct{}]bool{}}
+}
+
+// err returns the error of the failed flush, or nil.
+func (w *flushWatch) err() error {
+	if f := w.cause.Load(); f != nil {
+		return f.err
+	}
+	return nil
 }
 
 // sync runs a call that flushes the disk.
-func (w *flushWatch) sync(flush func() error) error {
-	call := &flushCall{done: make(chan struct{})}
-	defer close(call.done)
-	w.mu.Lock()
-	w.running[call] = true
-	w.mu.Unlock()
-	err := flush()
-	call.failed = isFailedFlush(err)
-	if call.failed {
-		w.failures.Add(1)
-		select {
-		case w.failed <- err:
-		default:
-		}
+func (w *flushWatch) sync(call func() error) error {
+	if err := w.err(); err != nil {
+		return err
 	}
+	done := make(chan struct{})
+	defer close(done)
+	w.mu.Lock()
+	w.running[done] = true
+	successes := w.successes
+	w.mu.Unlock()
+
+	err := call()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.running, call)
+	delete(w.running, done)
+	if err == nil && w.err() == nil {
+		w.successes++
+	}
+	if err == nil {
+		return w.err()
+	}
+	pathErr, _ := errors.AsType[*fs.PathError](err)
+	unopened := pathErr != nil && pathErr.Op == "open" // SyncDir opens its directory first
+	if unopened || transient(err) || isNotExist(err) {
+		return err
+	}
+	err = fmt.Errorf("%w: %w", ErrSync, err)
+	if lacksSpace(err) { // that concerns only its own file
+		return err
+	}
+	if w.successes != successes {
+		w.overtaken.Store(true)
+	}
+	if w.cause.CompareAndSwap(nil, &failure{err}) {
+		close(w.failed)
+	}
 	return err
 }
 
-// isFailedFlush excludes the errors of a sync that concern only its own file.
-func isFailedFlush(err error) bool {
-	full := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-	pathErr, _ := errors.AsType[*fs.PathError](err)
-	unopened := pathErr != nil && pathErr.Op == "open" // SyncDir opens its directory first
-	return err != nil && !full && !unopened && !transient(err) && !isNotExist(err)
+// lacksSpace also recognizes the error of a sync, which is never vfs.ErrFull, because no retry would write its pages.
+func lacksSpace(err error) bool {
+	return errors.Is(err, vfs.ErrFull) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// overlap is the syncs that were running when another succeeded. One of them may have failed before that, and
-// not have returned yet.
-type overlap []*flushCall
-
-func (w *flushWatch) overlap() overlap {
+// confirm returns nil if the syncs that have succeeded so far can be relied on. It waits for the running ones, because
+// one may have failed before those, and not have returned yet. The caller holds no lock of a Log.
+func (w *flushWatch) confirm() error {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.Collect(maps.Keys(w.running))
+	running := slices.Collect(maps.Keys(w.running))
+	w.mu.Unlock()
+	for _, done := range running {
+		<-done
+	}
+	return w.err()
 }
 
-// wait reports whether all have succeeded, once they have ended.
-func (o overlap) wait() bool {
-	for _, call := range o {
-		<-call.done
-	}
-	return o.succeeded()
-}
-
-// succeeded is false while one is running.
-func (o overlap) succeeded() bool {
-	for _, call := range o {
-		select {
-		case <-call.done:
-			if call.failed {
-				return false
-			}
-		default:
-			return false
-		}
-	}
-	return true
-}
-
-// repeat calls write, which must write and sync something, until no sync has failed meanwhile. The result
-// holds only if the returned syncs succeed too.
-func (w *flushWatch) repeat(write func() error) (overlap, error) {
-	for range maxSyncAttempts {
-		before := w.failures.Load()
-		if err := write(); err != nil && !errors.Is(err, errFlushFailed) {
-			return nil, err
-		}
-		running := w.overlap() // first, so that a sync that is not in it has counted its failure
-		if w.failures.Load() == before {
-			return running, nil
-		}
-	}
-	return nil, errFlushFailed
-}
-
-// confirm is repeat that also waits for the overlapping syncs.
-func (w *flushWatch) confirm(write func() error) error {
-	for range maxSyncAttempts {
-		running, err := w.repeat(write)
-		if err != nil || running.wait() {
-			return err
-		}
-	}
-	return errFlushFailed
+// reset lets syncs succeed again. Nothing else may use the store meanwhile, and no earlier write may await its sync.
+func (w *flushWatch) reset() {
+	w.cause.Store(nil)
+	w.overtaken.Store(false)
+	w.failed = make(chan struct{})
 }
 
 // watchedFS reports its syncs to a flushWatch. It is for small files and the WAL. Segments need the optional
@@ -145,31 +123,12 @@ func (w watchedFS) OpenWrite(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &watchedFile{File: f, watch: w.watch}, nil
+	return watchedFile{f, w.watch}, nil
 }
 
-// watchedFile fails its sync with errFlushFailed if another has failed since its first unsynced write. It does not
-// wait for running syncs. Its writes and syncs must not overlap.
 type watchedFile struct {
 	vfs.File
-	watch    *flushWatch
-	written  bool
-	failures uint64 // before the first unsynced write
+	watch *flushWatch
 }
 
-func (f *watchedFile) WriteAt(p []byte, pos int64) (int, error) {
-	if !f.written {
-		f.written = true
-		f.failures = f.watch.failures.Load()
-	}
-	return f.File.WriteAt(p, pos)
-}
-
-func (f *watchedFile) Sync() error {
-	err := f.watch.sync(f.File.Sync)
-	if err == nil && f.written && f.watch.failures.Load() != f.failures {
-		err = errFlushFailed
-	}
-	f.written = false
-	return err
-}
+func (f watchedFile) Sync() error { return f.watch.sync(f.File.Sync) }

@@ -33,23 +33,21 @@ type Log struct {
 	serving         atomic.Bool // loaded, with offsets published
 	start, end, hw  atomic.Int64
 	rewrites        atomic.Uint64
-	firstUnstable   atomic.Int64                    // see producer.State.Advance
-	appendingSince  atomic.Int64                    // Unix ns; 0 unless an append holds mu
-	checkpointedTo  atomic.Int64                    // the recovery point in the last checkpoint of this process
-	checkedEnd      atomic.Int64                    // the end offset at the load, or at the last findVanished
-	abortRange      atomic.Pointer[producer.Range]  // see producer.State.Aborts; nil until loaded
-	segs            atomic.Pointer[[]*segment]      // copy-on-write; nil until loaded
-	epochs          atomic.Pointer[storage.Epochs]  // copy-on-write; nil until loaded
-	positions       *positionCache                  // set before segs
-	failed          atomic.Pointer[failure]         // non-nil once the log is offline
-	loadFailed      atomic.Pointer[failure]         // non-nil if the last attempt to load it has failed
-	unwritable      atomic.Pointer[error]           // why the last write of the buffer has failed, or nil
-	unconfirmed     atomic.Pointer[unconfirmedSync] // set with syncMu
-	deleted         atomic.Bool                     // set with syncMu and mu
-	dirty           atomic.Bool                     // in Store.dirty
-	flushing        atomic.Bool                     // the flusher has taken it, and has not synced it yet
-	writingCopied   atomic.Bool                     // see writeCopied
-	retentionQueued atomic.Bool                     // in Store.rolled
+	firstUnstable   atomic.Int64                   // see producer.State.Advance
+	appendingSince  atomic.Int64                   // Unix ns; 0 unless an append holds mu
+	checkpointedTo  atomic.Int64                   // the recovery point in the last checkpoint of this process
+	checkedEnd      atomic.Int64                   // the end offset at the load, or at the last findVanished
+	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
+	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded
+	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded
+	positions       *positionCache                 // set before segs
+	failed          atomic.Pointer[failure]        // non-nil once the log is offline
+	loadFailed      atomic.Pointer[failure]        // non-nil if the last attempt to load it has failed
+	deleted         atomic.Bool                    // set with syncMu and mu
+	dirty           atomic.Bool                    // in Store.dirty
+	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
+	writingCopied   atomic.Bool                    // see writeCopied
+	retentionQueued atomic.Bool                    // in Store.rolled
 
 	waiters storage.WaiterSet
 	commit  committer
@@ -83,6 +81,8 @@ type state struct {
 	recoveryPoint  int64     // recovery point: all earlier records are synced
 	epoch          int32     // leader epoch of the last batch, or -1
 	warnedFull     bool      // a full disk has been logged
+	unwritable     bool      // the last write of the buffer has found no space or descriptor
+	replayBuffered bool      // the replay has put batches into the buffer, and no sync has covered them yet
 	pending        []sealed  // sealed segments that await a sync
 	dirExists      bool      // the directory and its topic ID file exist
 	dirDirty       bool      // the partition directory needs an fsync
@@ -109,6 +109,9 @@ func (l *Log) ready() error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
+	if err := l.store.flushes.err(); err != nil { // the page cache may have lost blocks too
+		return kafka.Hide(kafka.KafkaStorageError, err)
+	}
 	if l.serving.Load() {
 		return nil
 	}
@@ -116,21 +119,33 @@ func (l *Log) ready() error {
 	// same segments would rename its temporary files away.
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
 	if l.serving.Load() {
 		return nil
 	}
+	mustCommit, err := l.ensureLoaded()
+	if err == nil && mustCommit {
+		err = l.commitLoaded()
+	}
+	if err == nil {
+		l.startServing()
+	}
+	return err
+}
+
+// ensureLoaded reports whether the log must be committed before consumers see it. The caller holds syncMu.
+func (l *Log) ensureLoaded() (mustCommit bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.state == nil {
 		if err := l.load(time.Now()); err != nil {
-			l.loadFailed.Store(&failure{err})
-			return l.report("open", err)
+			return false, l.failLoad(err)
 		}
 	}
-	return l.startServing()
+	always := l.cfg.Load().Flush == storage.FlushAlways
+	return l.copies != nil || always && l.commit.durableEnd.Load() < l.end.Load(), nil
 }
 
 // lockReady is ready, and locks mu if it succeeds.
@@ -146,18 +161,11 @@ func (l *Log) lockReady() error {
 	return nil
 }
 
-// startServing makes the recovered records visible, under FlushAlways only after syncing
-// them. The caller holds syncMu and mu. Holding mu across the fsync is acceptable here
-// because the log serves no requests yet.
-func (l *Log) startServing() error {
-	mustSync := l.cfg.Load().Flush == storage.FlushAlways || l.copies != nil
-	if mustSync && l.recoveryPoint < l.end.Load() {
-		if err := l.syncBeforeServing(); err != nil {
-			return err
-		}
-	}
+// startServing makes the recovered records visible. The caller holds syncMu.
+func (l *Log) startServing() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.loadFailed.Store(nil)
-	l.copies = nil
 	l.hw.Store(l.end.Load())
 	for _, s := range l.segments() {
 		s.setVisible(s.size.Load(), s.next.Load())
@@ -165,32 +173,28 @@ func (l *Log) startServing() error {
 	l.offsetsKnown.Store(true)
 	l.serving.Store(true)
 	l.waiters.Moved() // recovery may have found other offsets than the checkpoint has
-	return nil
 }
 
-// syncBeforeServing makes the recovered batches durable. The caller holds syncMu and mu.
-func (l *Log) syncBeforeServing() error {
-	j := l.takeJob(true)
-	run := func() error { return l.runJob(j) }
-	err := l.store.flushes.confirm(run)
-	if errors.Is(err, vfs.ErrFull) { // the indexes can wait for space, because reads find them in memory
-		j.onlyBatches = true
-		err = l.store.flushes.confirm(run)
-	}
-	switch {
-	case transient(err):
-		l.loadFailed.Store(&failure{err})
-		return l.requeueJob(j, err)
-	case err != nil:
+// failLoad reports why the log cannot serve. Its next use tries again, unless a sync has failed. The caller holds mu.
+func (l *Log) failLoad(err error) error {
+	l.loadFailed.Store(&failure{err})
+	if errors.Is(err, ErrSync) {
 		return l.failPermanently("sync", err)
-	case j.onlyBatches:
-		_ = l.requeueJob(j, vfs.ErrFull)
-		l.commit.advance(position{j.last, j.size, j.end})
-	default:
-		j.markSynced()
-		l.finishJob(j)
 	}
-	return nil
+	return l.report("open", err)
+}
+
+// unload drops what a load has put into memory, and writes nothing. The caller holds mu.
+func (l *Log) unload() {
+	for _, seg := range l.segments() {
+		seg.retire()
+		l.store.indexes.drop(seg)
+	}
+	l.setSegments(nil)
+	if l.state != nil {
+		l.producers.Clear()
+		l.state = nil
+	}
 }
 
 // report counts and logs a failed operation, suppressing repeats, and returns the error
@@ -224,9 +228,15 @@ func (l *Log) fail(err error) {
 // marks the store unhealthy.
 func (l *Log) failPermanently(op string, err error) error {
 	hidden := kafka.Hide(kafka.KafkaStorageError, err)
-	l.fail(hidden)
-	// Under FlushAlways, an earlier sync or the WAL has all that was acknowledged.
-	if op != "sync" || !l.store.o.FlushAlways || !l.store.props.Load().allSynced {
+	flushFailed := l.store.flushes.err() != nil
+	if !flushFailed || !l.store.starting { // otherwise recoverLogs tries again
+		l.fail(hidden)
+	}
+	if flushFailed { // that is reported once for all logs
+		return hidden
+	}
+	onlyUnsynced := op == "sync" || op == "append"
+	if !onlyUnsynced || !l.store.syncsBeforeAcknowledging() {
 		l.store.lostAcknowledged.Store(true)
 	}
 	l.store.markUnhealthy(l.tp, err)

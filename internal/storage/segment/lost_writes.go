@@ -19,7 +19,7 @@ func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
 // MayHaveLostWrites reports whether acknowledged writes of an earlier run may be gone:
 //
 //   - The directory is a backup, or MarkRestored or MarkLostWrites was called.
-//   - An fsync failed without Options.FlushAlways, or a file has vanished.
+//   - A sync failed without Options.FlushAlways, a sync has overtaken a failed flush, or a file has vanished.
 //   - The run ended uncleanly without Options.FlushAlways, and either the kernel may have
 //     restarted since, a log is shorter than at that run's last checkpoint, or a log has
 //     damage that a killed process cannot leave.
@@ -50,22 +50,6 @@ func (s *Store) MarkLostWrites() error {
 func (p *properties) markLost() {
 	p.lostWrites = true
 	p.lostEpoch = p.epoch
-}
-
-func (s *Store) hasDiskFailed() bool { return s.Healthy() != nil || s.flushes.failures.Load() > 0 }
-
-// saveFailure notes a failed sync for the next startup. The disk may reject that too, so each
-// checkpoint and the shutdown try again.
-func (s *Store) saveFailure() {
-	if !s.hasDiskFailed() {
-		return
-	}
-	_ = s.updateProperties(func(p *properties) {
-		p.lostWrites = p.lostWrites || s.lostAcknowledged.Load()
-		if p.allSynced {
-			p.bootID = "" // the tail of a log may now be torn, as after a power failure
-		}
-	})
 }
 
 // noteLostWrites sets MayHaveLostWrites if a truncation in seg may take acknowledged batches. That

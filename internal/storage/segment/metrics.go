@@ -16,7 +16,7 @@ type metrics struct {
 	errors *prometheus.CounterVec
 
 	// Most losses are found at startup, where a counter would rise before its first scrape.
-	lostToDamage, lostUnsynced prometheus.Gauge
+	lostToDamage, lostUnsynced, failedFlush prometheus.Gauge
 
 	syncedAlone, syncedTogether prometheus.Counter
 	syncTime                    prometheus.Histogram
@@ -32,6 +32,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		"When this process last found that acknowledged records are or may be lost, or 0.", "cause")
 	m.lostToDamage = losses.WithLabelValues("damage")
 	m.lostUnsynced = losses.WithLabelValues("unsynced")
+	m.failedFlush = metric.With(reg).Gauge("kaasd_storage_last_failed_flush_timestamp_seconds",
+		"When this process last met a failed flush of the disk, or found that one has ended the last run, or 0.")
 	syncs := metric.With(reg).CounterVec("kaasd_storage_syncs_total",
 		"Number of times that a partition log was synced, by whether it shared a flush of the write-ahead log.", "flush")
 	m.syncedAlone = syncs.WithLabelValues("own")
@@ -50,7 +52,7 @@ func (m *metrics) countGap() {
 
 func (s *Store) registerState(reg prometheus.Registerer) {
 	metric.With(reg).GaugeFunc("kaasd_storage_offline_logs",
-		"Number of logs that reject all requests, because a sync has failed or they cannot be loaded.",
+		"Number of logs that reject all requests, because a write or sync has failed or they cannot be loaded.",
 		func() float64 { return float64(s.OfflineLogs()) })
 	metric.With(reg).GaugeFunc("kaasd_storage_oldest_unsynced_seconds",
 		"Age of the oldest record that awaits a sync, or 0. Records under log.flush=os await none.",

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"syscall"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -91,7 +92,7 @@ func TestFailedSyncCountsAsOfflineButShutdownDoesNot(t *testing.T) {
 	s := openStore(t, testOptions(c, "/data"))
 	appendToAll(t, openSynced(t, s, 3, defaultConfig()), "second")
 	wantOfflineLogs(t, s, "at first", 0)
-	failCalls(c, "sync orders-1/", errInjected)
+	failCalls(c, "sync orders-1/", syscall.ENOSPC) // no failed flush, which would stop all
 	s.syncAll()
 	c.Fail(nil)
 	wantOfflineLogs(t, s, "after a failed sync", 1)

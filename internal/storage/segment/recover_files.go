@@ -72,7 +72,6 @@ func (r *recovery) plan() error {
 			return err
 		}
 		seg.size.Store(size)
-		seg.synced.size = size // the scan syncs what may not be
 		if i+1 < len(r.bases) {
 			seg.next.Store(r.bases[i+1])
 		}

@@ -87,29 +87,23 @@ func (r *recovery) rewrite(file vfs.File, pos int64) error {
 	if err != nil {
 		return err
 	}
-	flushes := r.l.store.flushes
-	var copyErr error
-	write := func() error {
-		copyErr = r.copyRange(&readableWriter{file, pos}, file, pos, size)
-		if copyErr != nil {
-			return copyErr
-		}
-		return flushes.sync(file.Sync)
-	}
-	for range 2 {
-		err = flushes.confirm(write)
-		if err == nil || copyErr != nil {
+	s := r.l.store
+	for attempt := 1; ; attempt++ {
+		if err := r.copyRange(&readableWriter{file, pos}, file, pos, size); err != nil {
 			return err
 		}
+		err := s.flushes.sync(file.Sync)
+		if err == nil || attempt == 2 {
+			return err
+		}
+		if s.starting && !s.concurrent {
+			s.resumeStart() // rewrites come first in a load, so nothing else awaits a sync
+		}
 	}
-	return r.l.failPermanently("sync", err)
 }
 
 // sync puts a segment on the disk that the recovery has changed.
-func (r *recovery) sync(seg *segment) error {
-	s := r.l.store
-	return s.flushes.confirm(func() error { return s.syncSegment(seg.end(), writebackStep) })
-}
+func (r *recovery) sync(seg *segment) error { return r.l.store.syncSegment(seg, writebackStep) }
 
 // salvage makes the unreadable blocks of a segment read as zeros, so that they count as damage. A power failure
 // can leave one where the disk was writing. After a clean shutdown, the log stays offline instead.

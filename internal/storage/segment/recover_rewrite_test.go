@@ -203,9 +203,10 @@ func TestTopicIDOfLogThatWasCheckpointedEmptyIsSynced(t *testing.T) {
 	}
 }
 
-// The first sync after a restart can report a writeback error of the killed broker.
+// The first sync after a restart can report a writeback error of the killed broker. The log gets two attempts after
+// the one beside the other logs.
 func TestRecoveryOutlivesOneFailedSync(t *testing.T) {
-	for failures, wantOnline := range map[int]bool{1: true, 2: false} {
+	for failures, wantOnline := range map[int]bool{1: true, 2: true, 3: false} {
 		o, fs := backup(t, true)
 		s := openStore(t, o)
 		appendBatch(t, openLog(t, s, smallSegments()), batch(1, noon.UnixMilli(), "value 0"))

@@ -1,33 +1,47 @@
 package segment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
 
 // Run implements storage.Store.
 func (s *Store) Run(ctx context.Context) error {
 	s.remover.start()
-	var g errgroup.Group
-	g.Go(func() error { newFlusher(s).run(ctx); return nil })
-	g.Go(func() error { s.cleaner.Run(ctx); return nil })
-	g.Go(func() error { s.runRetention(ctx); return nil })
-	g.Go(func() error { s.runCheckpoints(ctx); return nil })
-	g.Go(func() error { s.runRepairs(ctx); return nil })
-	g.Go(func() error { s.writeBuffers.run(ctx); return nil })
+	running, stopTasks := context.WithCancel(ctx)
+	var tasks sync.WaitGroup
+	for _, run := range []func(context.Context){newFlusher(s).run, s.cleaner.Run, s.runRetention, s.runCheckpoints, s.writeBuffers.run} {
+		tasks.Go(func() { run(running) })
+	}
+	select {
+	case <-ctx.Done():
+	case <-s.flushes.failed:
+	}
+	stopTasks()
+	if err := s.flushes.err(); err != nil {
+		s.reportFlush("stopping, because a flush of the disk has failed; the next start recovers the logs", zap.Error(err))
+		for _, l := range s.all() { // this ends the waits of their clients
+			l.fail(kafka.Hide(kafka.KafkaStorageError, err))
+		}
+		s.saveFailure()
+	}
 	<-ctx.Done()
 	s.close()
-	g.Wait()
+	tasks.Wait()
 	s.checkFiles()
 	return s.stop()
 }
@@ -42,7 +56,7 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 			return
 		case <-tick.C:
 			s.checkFiles()
-			s.loadPostponed()
+			s.recoverPostponed()
 			s.releaseWAL() // a backfill requests a checkpoint every second, which must not sync every quiet log
 		case <-s.stale:
 			if !ctxtime.Sleep(ctx, time.Second) {
@@ -54,14 +68,21 @@ func (s *Store) runCheckpoints(ctx context.Context) {
 	}
 }
 
-// loadPostponed loads the logs for whose recovery the disk had no space. One that no client uses would
-// otherwise count as offline until the next startup.
-func (s *Store) loadPostponed() {
+// recoverPostponed loads and syncs the logs for whose recovery the disk had no space. One that no client uses would
+// otherwise count as offline, or keep the old WAL, until the next startup.
+func (s *Store) recoverPostponed() {
 	for _, l := range s.all() {
-		if f := l.loadFailed.Load(); f != nil && transient(f.err) && !s.isClosing() {
+		if s.isClosing() {
+			return
+		}
+		if f := l.loadFailed.Load(); f != nil && transient(f.err) {
 			_ = l.ready() // it logs its errors
 		}
+		if s.replay != nil && l.hasCopies() {
+			_ = l.sync(true) // likewise
+		}
 	}
+	s.finishReplay()
 }
 
 func (s *Store) tryCheckpoint() {
@@ -71,7 +92,7 @@ func (s *Store) tryCheckpoint() {
 		s.warnDescriptors(err)
 		return
 	}
-	if err != nil {
+	if err != nil && s.flushes.err() == nil {
 		s.log.Warn("cannot write checkpoint; recovery after a crash will take longer", zap.Error(err))
 	}
 }
@@ -89,26 +110,39 @@ func (s *Store) close() {
 // Each needs two descriptors.
 func (s *Store) bulkSyncs() int { return max(min(s.o.MaxOpenSegments/2, 256), s.o.FlushThreads) }
 
-// stop syncs and closes all logs. It writes the clean shutdown marker only if none
-// failed.
+// stop syncs and closes all logs. It writes the clean shutdown marker only if none has failed, and the disk has space.
 func (s *Store) stop() error {
 	s.syncs.Resize(s.bulkSyncs())
 	var g errgroup.Group
 	g.SetLimit(s.bulkSyncs())
+	var full atomic.Pointer[error]
 	for _, l := range s.all() {
-		g.Go(func() error { return l.shutdown() })
+		g.Go(func() error {
+			err := l.shutdown()
+			if errors.Is(err, vfs.ErrFull) {
+				full.Store(&err)
+				return nil
+			}
+			return err
+		})
 	}
 	err := g.Wait()
 	close(s.stopped)
 	s.work.Wait()
-	s.saveFailure()
-	if err == nil {
-		err = s.Healthy()
-	}
+	err = cmp.Or(s.Healthy(), err)
 	clean := false
-	if err == nil {
+	if err == nil && full.Load() == nil {
 		clean, err = s.markClean()
+		if lacksSpace(err) {
+			full.Store(new(err))
+			err = s.Healthy()
+		}
 	}
+	if err == nil && full.Load() != nil {
+		s.log.Warn("the disk is full, so the next start takes longer; no acknowledged record is lost", zap.Error(*full.Load()))
+		s.markSynced()
+	}
+	s.saveFailure()
 	s.closeWAL(clean)
 	if closeErr := s.lock.Close(); err == nil {
 		err = closeErr
@@ -138,12 +172,20 @@ func (s *Store) markClean() (bool, error) {
 	return err == nil, err
 }
 
+// markSynced keeps the next startup from reporting lost writes, as it would after a reboot without the marker.
+func (s *Store) markSynced() {
+	if !slices.ContainsFunc(s.all(), (*Log).recoveryFailed) {
+		_ = s.updateProperties(func(p *properties) { p.allSynced = true }) // such a report loses nothing
+	}
+}
+
 // recoveryFailed reports whether the log's offsets are unknown because it could not be loaded.
 func (l *Log) recoveryFailed() bool {
 	return l.loadFailed.Load() != nil && !l.offsetsKnown.Load()
 }
 
-// shutdown syncs the log and takes it offline.
+// shutdown syncs the log and takes it offline. If the error is vfs.ErrFull, the acknowledged batches are durable
+// all the same.
 func (l *Log) shutdown() error {
 	l.mu.Lock()
 	was := l.failed.Load()

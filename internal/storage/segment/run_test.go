@@ -61,8 +61,7 @@ func TestFileSystemCallOrder(t *testing.T) {
 	s = openStore(t, testOptions(c, "/data"))
 	l = openLog(t, s, defaultConfig())
 	appendBatch(t, l, batch(1, noon.UnixMilli(), strings.Repeat("x", minSavedIndexBytes)))
-	expect("restart", "replace meta.properties", "remove clean", "syncdir .", "remove wal/spare-writes", "remove wal/spare",
-		"create wal/spare-writes", "allocate wal/spare-writes 4194304", "sync wal/spare-writes", "syncdir wal",
+	expect("restart", "replace meta.properties", "remove clean", "syncdir .", "remove wal/spare",
 		"create wal/spare", "allocate wal/spare 8388608", "sync wal/spare", "syncdir wal", "write 02.log 69+1048650")
 	stop(t, s)
 	expect("stop of a long segment", "sync 02.log", "replace 02.index", "replace 02.timeindex", "replace 04.snapshot", "syncdir orders-0",

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"path"
-	"sync/atomic"
 	"time"
 
 	"kaasd/internal/storage/vfs"
@@ -13,93 +12,73 @@ import (
 
 // These files are in the WAL's directory.
 const (
-	spareFile       = "spare"
-	spareWritesFile = "spare-writes"
+	spareFile         = "spare"
+	obsoleteSpareFile = "spare-writes" // of 0.14.0
 )
 
 const (
-	// spareStep is how much the space for a replay grows at once. Each step takes a sync.
+	// spareStep is how much the spare file grows at once. Each step takes a sync.
 	spareStep = 8 << 20
 
 	// spareMarginPart is the part of a step that stays for the metadata, so that a topic can be deleted.
 	spareMarginPart = 8
 )
 
-// spare holds disk space against another program that fills the volume. It is safe for concurrent use.
+// spare holds disk space against another program that fills the volume. It is for the metadata, and for a replay
+// after a power failure, which takes the unsynced blocks and directories. It is safe for concurrent use.
 //
-// That program may still be writing, and takes whatever is freed. A file can only give up all of its space and then
-// take a part back, and a crash in between would lose the rest. So there are two files:
+// No record depends on it, because freed blocks belong to nobody. A busy program takes them first, ext4 refills its
+// reserve for root with them, and ZFS holds none at all.
 //
-//   - replay has what a replay of the WAL needs, because a crash takes the write buffers and the unsynced blocks
-//     of the segments. Only a recovery frees it.
-//   - writes is lent to the write buffers and the metadata. If it is lost or spent, a buffer stays in memory, and
-//     the next start replays it.
-//
-// The files have blocks but no size, so a copy of the data directory does not grow by them.
+// The file has blocks but no size, so a copy of the data directory does not grow by it.
 type spare struct {
 	store       *Store
-	unsupported atomic.Bool // the file system cannot hold space
-	mu          orderedMutex
-	replay      heldSpace
-	writes      heldSpace
-}
-
-// heldSpace is one file of a spare. All numbers are bytes, and 0 without a WAL.
-type heldSpace struct {
 	name        string
-	step, limit int64
-	size        int64 // what this process knows to be held durably
+	step, limit int64 // bytes; 0 without a WAL
+
+	mu   orderedMutex
+	size int64 // what this process knows to be held durably
 }
 
-// plan sizes the files for a WAL.
+// plan sizes the file for a WAL.
 func (s *spare) plan(walBytes int64) {
-	dir, step := walDir(s.store.o.Dir), min(spareStep, walBytes)
-	s.replay = heldSpace{name: path.Join(dir, spareFile), step: step, limit: 2 * walBytes}
-	s.writes = heldSpace{name: path.Join(dir, spareWritesFile), step: step / 2, limit: walBytes / 2}
-}
-
-func (s *spare) margin() int64 { return s.replay.step / spareMarginPart }
-
-// hold ensures space for the write buffers and for a replay of that many bytes, as far as the limits allow.
-func (s *spare) hold(bytes int64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.grow(&s.writes, s.store.writeBuffers.diskBytes()); err != nil {
-		return err
+	s.name = path.Join(walDir(s.store.o.Dir), spareFile)
+	s.step, s.limit = min(spareStep, walBytes), 2*walBytes
+	if obsolete := path.Join(path.Dir(s.name), obsoleteSpareFile); vfs.Exists(s.store.o.FS, obsolete) {
+		s.store.removeTempFile(obsolete)
 	}
-	return s.grow(&s.replay, bytes)
 }
 
-// grow makes f hold that many bytes and the margin, in whole steps. The caller holds mu.
-func (s *spare) grow(f *heldSpace, bytes int64) error {
-	if f.step == 0 {
+// hold makes the file hold that many bytes and the margin, in whole steps up to the limit.
+func (s *spare) hold(bytes int64) error {
+	if s.step == 0 {
 		return nil
 	}
-	size := min((bytes+s.margin())/f.step*f.step+f.step, f.limit)
-	if size <= f.size {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	size := min((bytes+s.step/spareMarginPart)/s.step*s.step+s.step, s.limit)
+	if size <= s.size {
 		return nil
 	}
 	reserve := noReserve
-	if size == f.step { // a volume that has reached its reserve is the most likely to fill
+	if size == s.step { // a volume that has reached its reserve is the most likely to fill
 		reserve = halfReserve
 	}
-	if err := s.store.disk.allocate(size-f.size, time.Now(), reserve); err != nil {
+	if err := s.store.disk.allocate(size-s.size, time.Now(), reserve); err != nil {
 		return err
 	}
-	err := s.allocate(f, size)
+	err := s.allocate(size)
 	if !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	f.size = math.MaxInt64
-	if !s.unsupported.Swap(true) {
-		s.store.log.Info("the file system cannot hold space for a recovery, so a start after a power failure needs free space")
-	}
+	s.size = math.MaxInt64
+	s.store.log.Info("the file system cannot hold space for a recovery, so a start after a power failure needs free space")
 	return nil
 }
 
-// allocate makes f hold size bytes. The caller holds mu.
-func (s *spare) allocate(f *heldSpace, size int64) error {
-	file, err := s.store.o.FS.OpenWrite(f.name)
+// allocate makes the file hold size bytes. The caller holds mu.
+func (s *spare) allocate(size int64) error {
+	file, err := s.store.o.FS.OpenWrite(s.name)
 	if err != nil {
 		return err
 	}
@@ -110,86 +89,64 @@ func (s *spare) allocate(f *heldSpace, size int64) error {
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	if f.size == 0 {
-		err = s.store.o.FS.SyncDir(walDir(s.store.o.Dir))
+	if s.size == 0 {
+		err = s.store.o.FS.SyncDir(path.Dir(s.name))
 	}
 	if err == nil {
-		f.size = size
+		s.size = size
 	}
 	return err
 }
 
-// remove reports whether there was a file. The caller holds mu.
-func (s *spare) remove(f *heldSpace) bool {
-	f.size = 0
-	return s.store.o.FS.Remove(f.name) == nil
+// remove reports whether there was a file. The caller holds mu, or is starting the store.
+func (s *spare) remove() bool {
+	s.size = 0
+	return s.step > 0 && s.store.o.FS.Remove(s.name) == nil
 }
 
-func (s *spare) freeForReplay() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.remove(&s.replay)
+// takeBack makes a removed file hold nearly that many bytes, or as many as the disk has left. The caller holds mu, or
+// is starting the store.
+func (s *spare) takeBack(bytes int64) {
+	for full := true; full && bytes > vfs.BlockSize; {
+		bytes -= max(bytes/16, vfs.BlockSize)
+		full = errors.Is(s.allocate(bytes), vfs.ErrFull)
+	}
 }
 
-// lend repeats a write of the metadata for which the disk has no space, with the space for writes. It then takes back
-// half a step for the next such write, or what the write buffers need if that is more.
+// lend repeats a write of the metadata for which the disk has no space, with the file's.
 func (s *spare) lend(write func() error) error {
-	return s.repeatWithSpace(write, func(size int64) int64 {
-		forMetadata := min(cmp.Or(size, s.margin()), s.writes.step) / 2
-		return max(forMetadata, min(s.store.writeBuffers.diskBytes()+s.margin(), size-s.margin()/2))
-	})
-}
-
-// lendToBuffer is lend for a write buffer. It gives up only that many bytes, and leaves the metadata half of its margin.
-func (s *spare) lendToBuffer(bytes int64, write func() error) error {
-	return s.repeatWithSpace(write, func(size int64) int64 {
-		if rest := size - bytes - vfs.BlockSize; rest >= s.margin()/2 {
-			return rest
-		}
-		return 0
-	})
-}
-
-// repeatWithSpace calls keep, with mu, for the part of the file's size to hold afterwards. With 0, nothing is lent.
-func (s *spare) repeatWithSpace(write func() error, keep func(size int64) int64) error {
 	err := write()
 	if !errors.Is(err, vfs.ErrFull) {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rest := keep(s.writes.size)
-	if rest == 0 || !s.remove(&s.writes) {
+	held := cmp.Or(s.size, s.step) // the file may be that of an earlier run
+	if !s.remove() {
 		return err
 	}
-	err = write()
-	// A file of an earlier run may have had less, and other writes may have taken some. It gives way in small
-	// steps, because the remaining buffers need the rest.
-	for rest >= vfs.BlockSize && errors.Is(s.allocate(&s.writes, rest), vfs.ErrFull) {
-		rest -= max(rest/16, vfs.BlockSize)
-	}
-	return err
+	defer s.takeBack(min(held, s.limit))
+	return write()
 }
 
-// renew creates the files again if they are missing or have given up space, as soon as the disk allows.
+// renew creates the file again if it is missing or has given up space, as soon as the disk allows.
 func (s *spare) renew() {
 	s.mu.Lock()
-	for _, f := range []*heldSpace{&s.writes, &s.replay} {
-		if !vfs.Exists(s.store.o.FS, f.name) {
-			f.size = 0
-		}
+	if !vfs.Exists(s.store.o.FS, s.name) {
+		s.size = 0
 	}
 	s.mu.Unlock()
 	_ = s.hold(0) // a full disk has its own warning
 }
 
-// trim returns what an earlier run has added, unless the disk is too full to get the first steps back.
-func (s *spare) trim() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range []*heldSpace{&s.writes, &s.replay} {
-		if f.size == 0 && f.step > 0 && s.store.disk.poll(time.Now()) >= s.replay.step+s.writes.step {
-			s.remove(f)
-		}
+// start gives the file its first step. It returns what an earlier run has added, unless the disk is too full to get
+// that step back. removed says that the recovery has had the file's space.
+func (s *spare) start(removed bool) {
+	if s.size == 0 && s.store.disk.poll(time.Now()) >= s.step {
+		s.remove()
+	}
+	s.renew()
+	if removed && s.size == 0 { // the metadata needs only a part, and the logs may need the rest
+		s.takeBack(s.step / 2)
 	}
 }

@@ -11,10 +11,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-const (
-	spareName       = "/data/wal/" + spareFile
-	spareWritesName = "/data/wal/" + spareWritesFile
-)
+const spareName = "/data/wal/" + spareFile
 
 func TestReplayFitsAFullDisk(t *testing.T) {
 	const partitions = 700 // they need more than the first step
@@ -123,7 +120,9 @@ func TestUnusedLogComesBackOnceTheDiskHasSpace(t *testing.T) {
 	c := killedWithCopies(t).AfterPowerCut(0)
 	synctest.Test(t, func(t *testing.T) {
 		failCalls(c, "write orders-0/", vfs.ErrFull)
-		s := openStore(t, alwaysOptions(c))
+		o := alwaysOptions(c)
+		o.MaxUnwrittenBytes = minBufferBytes // no buffer fits
+		s := openStore(t, o)
 		go s.runCheckpoints(t.Context())
 		wantOfflineLogs(t, s, "without space", 1)
 		c.Fail(nil)

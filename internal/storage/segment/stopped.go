@@ -235,11 +235,5 @@ func (l *Log) closeStopped() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fail(errStopped)
-	for _, seg := range l.segments() {
-		seg.retire()
-	}
-	if l.setSegments(nil); l.state != nil {
-		l.producers.Clear()
-		l.active = nil
-	}
+	l.unload()
 }

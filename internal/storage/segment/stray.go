@@ -178,8 +178,7 @@ func (s *Store) setAside(d foundDir, lost bool, log *zap.Logger) {
 	}
 	if copies := s.copiesOf(d.tp); copies != nil && copies.ID == d.id {
 		l := s.newLog(d.tp, d.id)
-		l.recoverAtStart()
-		l.syncRecovered()
+		s.recoverLogs([]*Log{l})
 		if l.copies != nil { // this keeps the WAL for the next startup
 			s.logs[d.tp] = l
 			return

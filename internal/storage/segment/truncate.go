@@ -68,7 +68,6 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 		return err
 	}
 	seg.size.Store(pos)
-	seg.synced.size = pos
 	seg.next.Store(r.end)
 	r.removePending(seg)
 	if seg.live == nil {
@@ -90,7 +89,7 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 	// The next commit may sync only the WAL. If a power failure then brought back the old tail, its batches
 	// could take the place of the acknowledged ones.
 	if err := r.sync(seg); err != nil {
-		return r.l.failPermanently("sync", err)
+		return err
 	}
 	return r.fs.SyncDir(r.dir)
 }

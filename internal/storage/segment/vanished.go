@@ -48,7 +48,7 @@ func (s *Store) restoreProperties() {
 	if size, err := s.o.FS.Stat(name); !isNotExist(err) && (err != nil || size > 0) {
 		return
 	}
-	err := s.saveProperties(*s.props.Load())
+	err := s.saveProperties(s.o.FS, *s.props.Load())
 	s.log.Warn("another program has removed or emptied a file; writing it again", zap.String("file", name), zap.Error(err))
 }
 
@@ -57,15 +57,14 @@ func (l *Log) checkFiles(moved error) {
 	if l.failed.Load() != nil || moved == nil && l.findVanished() == nil {
 		return
 	}
+	if l.store.flushes.confirm() != nil { // a failed flush can leave zeros too, which the next recovery replaces
+		return
+	}
 	// Retention, compaction and Delete change the files under this lock, so only now is the result certain.
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
 	err := moved
 	if err == nil {
-		// A failed flush can leave zeros too. Its repair finds those, and reports no loss, because the WAL has copies.
-		if l.store.flushes.failures.Load() > 0 {
-			_ = l.syncUnconfirmedLocked(true) // it logs its errors
-		}
 		err = l.findVanished()
 	}
 	if err == nil || l.failed.Load() != nil {

@@ -123,7 +123,6 @@ func TestUnusedWALGetsItsDirectoryAgain(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, alwaysOptions(c))
 	must(t, c.Remove(spareName))
-	must(t, c.Remove(spareWritesName))
 	must(t, c.Remove("/data/wal"))
 	must(t, c.SyncDir("/data"))
 	expectOffline(t, s, "")

@@ -14,12 +14,19 @@ import (
 // ErrNotReplayed reports a directory whose logs lack records that only its write-ahead log has.
 var ErrNotReplayed = errors.New("has records that are only in its write-ahead log")
 
-// CheckReplayed fails with ErrNotReplayed if a reader of the logs alone would miss acknowledged records.
+// CheckReplayed fails with ErrNotReplayed if a reader of the logs alone would miss acknowledged records, even
+// after WriteThrough.
 func (s *Store) CheckReplayed() error {
-	if s.needsReplay() {
+	if slices.ContainsFunc(s.all(), (*Log).awaitsReplay) {
 		return fmt.Errorf("data directory %s %w (repair the partitions that the broker's log names, and restart it)", s.o.Dir, ErrNotReplayed)
 	}
 	return nil
+}
+
+func (l *Log) awaitsReplay() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.copies != nil && (l.state == nil || !l.replayBuffered)
 }
 
 // CheckReplayed is Store.CheckReplayed for a directory that is not in use. It also fails if the WAL is damaged.

@@ -290,7 +290,7 @@ func (g *groupCommit) prepareFile() {
 
 // warn reports a failure of the WAL. No record is lost by it.
 func (g *groupCommit) warn(err error) {
-	if errors.Is(err, wal.ErrFull) {
+	if errors.Is(err, wal.ErrFull) || g.store.flushes.err() != nil {
 		return
 	}
 	g.store.metrics.errors.WithLabelValues("wal").Inc()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -315,8 +316,9 @@ func TestBlockedWriteDelaysNoOtherLog(t *testing.T) {
 }
 
 func TestFailedWALAcknowledgesOnlyWhatTheLogsSync(t *testing.T) {
-	for _, call := range []string{"write wal/", "sync wal/"} {
-		for _, cause := range []error{errInjected, vfs.ErrFull} {
+	// Any other error of a sync is a failed flush.
+	for call, causes := range map[string][]error{"write wal/": {errInjected, vfs.ErrFull}, "sync wal/": {syscall.ENOSPC, vfs.ErrFull}} {
+		for _, cause := range causes {
 			synctest.Test(t, func(t *testing.T) {
 				c := vfs.NewCrash("/data")
 				s := openStore(t, alwaysOptions(c))
@@ -326,11 +328,11 @@ func TestFailedWALAcknowledgesOnlyWhatTheLogsSync(t *testing.T) {
 					if strings.HasPrefix(got, call) {
 						return cause
 					}
-					return map[bool]error{true: errInjected}[strings.HasPrefix(got, "sync orders-1/")]
+					return map[bool]error{true: syscall.ENOSPC}[strings.HasPrefix(got, "sync orders-1/")]
 				})
 				appendToAll(t, logs, "third")
 				for i, l := range logs {
-					if err := l.Wait(t.Context(), 3); errors.Is(err, errInjected) != (i == 1) {
+					if err := l.Wait(t.Context(), 3); errors.Is(err, syscall.ENOSPC) != (i == 1) {
 						t.Errorf("%s fails: %v got %v", call, l.tp, err)
 					}
 				}

@@ -39,7 +39,7 @@ func (l walLog) SyncedTo() (offset int64, offline bool) {
 		return math.MaxInt64, false
 	}
 	offline = l.failed.Load() != nil // first, so that the offset is final
-	return l.confirmed(l.commit.syncedEnd.Load()), offline
+	return l.commit.syncedEnd.Load(), offline
 }
 
 // writeCopied begins an early write if one is due after a commit through the WAL.
@@ -110,17 +110,24 @@ func (s *Store) releaseLocked() {
 		}
 		running++
 		wg.Go(func() {
-			_ = l.syncUnconfirmed(true) // it logs its errors, and the WAL keeps the copies
+			_ = l.sync(true) // it logs its errors, and the WAL keeps the copies
 			synced <- struct{}{}
 		})
 	}
 	wg.Wait()
-	s.flushes.overlap().wait() // it confirms those syncs
 	if !s.isClosing() {
 		s.syncs.Resize(s.o.FlushThreads)
 	}
-	// A deleted log needs no sync. If a power failure undid its deletion, it would seem to have lost records.
-	if err := w.Release(s.syncDeletions); err != nil {
+	if err := w.Release(s.prepareRelease); err != nil {
 		s.groups.warn(err)
 	}
+}
+
+// prepareRelease must succeed between the syncs of logs and the removal of their copies.
+func (s *Store) prepareRelease() error {
+	// A deleted log needs no sync. If a power failure undid its deletion, it would seem to have lost records.
+	if err := s.syncDeletions(); err != nil {
+		return err
+	}
+	return s.flushes.confirm()
 }

@@ -37,7 +37,7 @@ func (s *Store) prepareWAL(p *properties) error {
 				zap.String("evidence", s.replay.Damage))
 			p.markLost()
 		}
-		s.spare.freeForReplay()
+		s.spare.remove()
 	} else {
 		p.walEpoch = p.epoch
 	}
@@ -59,16 +59,15 @@ func (s *Store) startWAL() {
 	if !s.props.Load().hasWAL {
 		return
 	}
-	size := s.walSize()
+	size, crashed := s.walSize(), s.replay != nil
 	if s.needsReplay() {
-		s.log.Warn("keeping the write-ahead log for the next start, because some partitions could not be recovered",
+		s.log.Warn("keeping the write-ahead log of the last run, because some partitions could not be written",
 			zap.Int64("bytes", s.replay.Bytes))
 		size -= s.replay.Bytes
 	} else {
 		s.dropReplayed()
 	}
-	s.spare.trim()
-	s.spare.renew()
+	s.spare.start(crashed)
 	if size <= 0 {
 		return
 	}
@@ -91,11 +90,23 @@ func (s *Store) walSize() int64 {
 
 // needsReplay reports whether the WAL of an earlier run has the only durable copy of some batches.
 func (s *Store) needsReplay() bool {
-	return s.replay != nil && slices.ContainsFunc(s.all(), func(l *Log) bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return l.copies != nil
-	})
+	return s.replay != nil && slices.ContainsFunc(s.all(), (*Log).hasCopies)
+}
+
+func (l *Log) hasCopies() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.copies != nil
+}
+
+// finishReplay removes the files that startWAL has kept, once their logs are synced or deleted.
+func (s *Store) finishReplay() {
+	if s.replay == nil || s.needsReplay() || s.prepareRelease() != nil {
+		return
+	}
+	if s.endRecovery() == nil { // otherwise the next checkpoint tries again
+		s.dropReplayed()
+	}
 }
 
 // dropReplayed removes the files of the earlier runs, which endRecovery has made obsolete.
@@ -301,9 +312,24 @@ func (r *recovery) appendCopy(c wal.Copy, data []byte) error {
 		}
 		// A sync of these offsets has been lost or has never run.
 		r.verifyFrom, r.rewritten = min(r.verifyFrom, r.end), nil
-		if err := r.appendBatch(seg, b); err != nil {
+		if err := r.appendBatch(seg, b, true); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// bufferCopy puts a batch into the write buffer, from which the log serves it until the disk has space.
+func (r *recovery) bufferCopy(seg *segment, b record.Batch) error {
+	// A killed process may have written the batch's group without a sync. No consumer may see what a power failure can take.
+	if err := r.l.store.flushes.sync(r.l.store.replay.Sync); err != nil {
+		return err
+	}
+	if seg.buffer.Load() == nil {
+		seg.buffer.Store(&writeBuffer{log: r.l})
+	}
+	if !seg.buffer.Load().add(b, seg.size.Load(), false) {
+		return vfs.ErrFull
 	}
 	return nil
 }
@@ -331,15 +357,20 @@ func (r *recovery) segmentForCopy(starts bool) (*segment, error) {
 	return r.replayed, nil
 }
 
-// syncRecovered makes a log durable that has been loaded at startup. Its copies are then obsolete, and its
-// first commit can use the WAL.
-func (l *Log) syncRecovered() {
+// commitLoaded makes the batches that a load has found durable. Their copies are then obsolete, unless the replay
+// has used the buffer. The caller holds syncMu, and the log serves no requests yet.
+func (l *Log) commitLoaded() error {
+	// Without space, reads find the indexes and the buffer in memory.
+	if err := l.syncLocked(true); err != nil && !errors.Is(err, vfs.ErrFull) {
+		l.loadFailed.Store(&failure{err})
+		return err
+	}
 	l.mu.Lock()
-	loaded := l.state != nil
-	l.mu.Unlock()
-	if loaded && l.sync(true) == nil { // it logs its errors
-		l.mu.Lock()
-		defer l.mu.Unlock()
+	defer l.mu.Unlock()
+	_, tip := l.commit.positions()
+	l.commit.advance(tip)
+	if !l.replayBuffered {
 		l.copies = nil
 	}
+	return nil
 }

@@ -357,7 +357,9 @@ func TestCopiesStayUntilTheirLogCanTakeThem(t *testing.T) {
 		c := killedWithCopies(t).AfterPowerCut(0)
 		for range 2 {
 			failCalls(c, call, cause)
-			s := openStore(t, alwaysOptions(c))
+			o := alwaysOptions(c)
+			o.MaxUnwrittenBytes = minBufferBytes // no buffer fits
+			s := openStore(t, o)
 			logs := openTopicOf(t, s, limitedLedger(), "orders", 2, alwaysConfig())
 			if logs[0].ready() == nil || !errors.Is(s.CheckReplayed(), ErrNotReplayed) {
 				t.Errorf("%s fails: the log can be served or backed up without its copies", call)

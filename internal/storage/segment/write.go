@@ -21,7 +21,7 @@ func (l *Log) storeBatch(seg *segment, b record.Batch, cfg *storage.Config) erro
 	buffer := seg.buffer.Load()
 	fits := func() bool { return isCopied && len(buffer.bytes())+len(b) <= maxCopyBytes }
 	mayWait := l.store.writeBuffers.mayDelay()
-	if !mayWait || !fits() || l.unwritable.Load() != nil {
+	if !mayWait || !fits() || l.unwritable {
 		if err := l.writeBuffer(seg); err != nil {
 			return err
 		}
@@ -75,19 +75,24 @@ func undoWrite(file *segmentFile, size int64) error {
 // writeBuffer writes the batches that are only in the segment's buffer to its file. The buffer keeps those
 // that still await their commit. seg may be nil. The caller holds mu.
 //
-// After a failure, the buffer and the WAL keep the batches, and the log rejects appends until a write succeeds.
-// If the file still ends with a part of them, that write or a replay completes it.
+// After a failure, the WAL keeps the batches. Without space or descriptors, so does the buffer, and the log rejects
+// appends until a write succeeds. Any other failure takes it offline. If the file still ends with a part of the
+// batches, a later write or a replay completes it.
 func (l *Log) writeBuffer(seg *segment) error {
 	if seg == nil || seg.buffer.Load() == nil {
 		return nil
 	}
 	b := seg.buffer.Load()
 	if b.hasUnwritten() {
-		if err := l.writeUnwritten(seg, b); err != nil {
-			l.unwritable.Store(new(err))
-			return fmt.Errorf("write the buffered batches: %w", err)
+		err := l.writeUnwritten(seg, b)
+		l.unwritable = err != nil
+		if err != nil {
+			err = fmt.Errorf("write the buffered batches: %w", err)
+			if transient(err) || l.failed.Load() != nil {
+				return err
+			}
+			return l.failPermanently("append", err)
 		}
-		l.unwritable.Store(nil)
 	}
 	keepFrom := int64(0)
 	if durable, _ := l.commit.positions(); durable.seg == seg {
@@ -105,14 +110,17 @@ func (l *Log) writeUnwritten(seg *segment, b *writeBuffer) error {
 	defer seg.release()
 	seg.pin(true)
 	from := len(b.bytes()) - b.unwritten
-	return l.store.spare.lendToBuffer(int64(b.unwritten), func() error {
-		pos := b.start + int64(from)
-		_, err := file.WriteAt(b.bytes()[from:], pos)
-		if err != nil {
-			_ = undoWrite(file, pos) // or a recovery would save the part of an unacknowledged batch as damage
-		}
-		return err
-	})
+	return appendTo(file, b.bytes()[from:], b.start+int64(from))
+}
+
+// appendTo writes batches to the end of a file. After a failure it removes their first part if it can, which a recovery
+// would save as damage.
+func appendTo(file *segmentFile, batches []byte, size int64) error {
+	_, err := file.WriteAt(batches, size)
+	if err != nil {
+		_ = undoWrite(file, size)
+	}
+	return err
 }
 
 // emptyBuffer is writeBuffer, and frees the buffer unless a commit still needs it. It logs its errors.

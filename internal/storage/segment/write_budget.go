@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"kaasd/internal/ctxtime"
-	"kaasd/internal/storage/vfs"
 )
 
 const (
@@ -39,9 +38,9 @@ func newWriteBudget(s *Store) *writeBudget {
 }
 
 // mayDelay reports whether a batch may be in a buffer before it is in its file. The next start must then expect
-// that only the WAL has it, and the spare files must hold its space.
+// that only the WAL has it.
 func (w *writeBudget) mayDelay() bool {
-	return w.holds.Load() == 0 && w.store.props.Load().allSynced && !w.store.spare.unsupported.Load()
+	return w.holds.Load() == 0 && w.store.props.Load().allSynced
 }
 
 // grow reports whether a buffer may grow from one capacity to another.
@@ -73,13 +72,6 @@ func (w *writeBudget) used() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.bytes
-}
-
-// diskBytes returns the most space that writing all buffers can take.
-func (w *writeBudget) diskBytes() int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.bytes + int64(len(w.buffers))*vfs.BlockSize
 }
 
 // largestFirst returns the logs that have a buffer.
@@ -133,7 +125,7 @@ func (w *writeBudget) writeLargest(ctx context.Context) {
 			return
 		}
 		if w.store.files.isScarce() { // a file must stay open from its write to its sync
-			_ = l.syncUnconfirmed(true) // it logs its errors
+			_ = l.sync(true) // it logs its errors
 		}
 		l.tryEmptyBuffer(!w.store.files.isScarce())
 	})
@@ -160,7 +152,7 @@ func (s *Store) WriteThrough() (resume func(), err error) {
 	// An append that has missed the change holds its log's lock, and may not have a buffer yet.
 	for _, l := range s.all() {
 		if seg := l.last(); seg != nil && seg.fileSize() < seg.size.Load() && s.files.isScarce() {
-			_ = l.syncUnconfirmed(true) // so that its file can be closed; emptyBuffer returns the error
+			_ = l.sync(true) // so that its file can be closed; emptyBuffer returns the error
 		}
 		l.mu.Lock()
 		err = errors.Join(err, l.emptyBuffer(), l.writeOfflineBuffer())

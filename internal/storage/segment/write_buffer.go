@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// A buffer's capacity is a power of two from minBufferBytes to maxCopyBytes.
+// A buffer's capacity is a power of two from minBufferBytes to maxCopyBytes. Only a replay can exceed that.
 const minBufferBytes = 512
 
 // chunk is the memory of a writeBuffer.
@@ -51,8 +51,8 @@ func (b *writeBuffer) bytes() []byte {
 	return b.chunk.data
 }
 
-// add appends a batch that belongs at pos, and reports whether it has found memory for it. The result must not
-// exceed maxCopyBytes. The caller holds Log.mu.
+// add appends a batch that belongs at pos, and reports whether it has found memory for it.
+// The caller holds Log.mu.
 func (b *writeBuffer) add(batch []byte, pos int64, isWritten bool) bool {
 	old := b.bytes()
 	var grown *chunk

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,9 +108,6 @@ func TestSendfileIsFollowedByTheBufferedBatches(t *testing.T) {
 		commitAll(t, logs, strings.Repeat("x", 1000))
 	}
 	seg := logs[0].segments()[0]
-	if s.spare.unsupported.Load() {
-		t.Skip("the file system cannot hold space, so nothing is buffered")
-	}
 	slice, err := logs[0].Read(t.Context(), storage.Read{MaxBytes: 1 << 20})
 	must(t, err)
 	defer slice.Records.Release()
@@ -175,46 +172,63 @@ func TestNothingIsDelayedUnlessAKillCanBeRepaired(t *testing.T) {
 			r.Errorf("%d bytes are only in memory", got)
 		}
 	}, func(o *Options) { o.FlushAlways = false })
-	withBuffers(t, 1, func(r *bufferRun) {
-		r.s.spare.unsupported.Store(true)
-		commitAll(r.T, r.logs, "without space for a replay")
-		if got := r.onlyInMemory(); got != 0 {
-			r.Errorf("%d bytes are only in memory", got)
+}
+
+func TestFullDiskKeepsTheBufferAndItsCopies(t *testing.T) {
+	withBuffers(t, 2, func(r *bufferRun) {
+		l := r.logs[0]
+		commitAll(r.T, r.logs, "acknowledged")
+		want := values(r, l, 0)
+		failCalls(r.fs, "write orders-0/", vfs.ErrFull)
+		r.s.releaseWAL()
+		r.s.checkFiles()
+		if _, err := l.Append(batch(1, 0, "rejected"), noon); !errors.Is(err, vfs.ErrFull) {
+			r.Errorf("append: got %v, want %v", err, vfs.ErrFull)
 		}
+		commitAll(r.T, r.logs[1:], "another log")
+		if got := values(r, l, 0); !slices.Equal(got, want) || r.s.OfflineLogs() > 0 { // a full disk has its own alert
+			r.Errorf("got %q and %d offline logs, want %q and none", got, r.s.OfflineLogs(), want)
+		}
+		r.wantAfterRestart(r.fs.AfterPowerCut(0), want)
+		if resume, err := r.s.WriteThrough(); err == nil {
+			r.Error("a backup would lack the buffered record")
+		} else {
+			resume()
+		}
+		r.fs.Fail(nil)
+		commitAll(r.T, r.logs, "later")
+		r.s.releaseWAL()
+		r.wantAfterRestart(r.fs.AfterPowerCut(0), append(want, "later"))
 	})
 }
 
-func TestFailedWriteKeepsTheBufferAndItsCopies(t *testing.T) {
-	for cause, offline := range map[error]int{errInjected: 1, vfs.ErrFull: 0} { // a full disk has its own alert
-		withBuffers(t, 2, func(r *bufferRun) {
-			l := r.logs[0]
-			commitAll(r.T, r.logs, "acknowledged")
-			want := values(r, l, 0)
-			failCalls(r.fs, "write orders-0/", cause)
-			r.s.releaseWAL()
-			r.s.checkFiles()
-			if _, err := l.Append(batch(1, 0, "rejected"), noon); !errors.Is(err, cause) {
-				r.Errorf("append: got %v, want %v", err, cause)
+func TestUnwritableFileTakesTheWALFromNoOtherLog(t *testing.T) {
+	withBuffers(t, 2, func(r *bufferRun) {
+		commitAll(r.T, r.logs[:1], "acknowledged")
+		want := values(r, r.logs[0], 0)
+		failCalls(r.fs, "write orders-0/", errInjected)
+		const commits = 1000 // they fill the WAL twice
+		own := 0
+		for range commits {
+			calls := syncCalls(r.fs, func() { commitAll(r.T, r.logs[1:], severalBlocks) })
+			if !slices.Contains(calls, "sync wal") {
+				own++
 			}
-			commitAll(r.T, r.logs[1:], "another log")
-			if got := values(r, l, 0); !slices.Equal(got, want) || r.s.OfflineLogs() != offline {
-				r.Errorf("got %q and %d offline logs, want %q and %d", got, r.s.OfflineLogs(), want, offline)
-			}
-			r.wantAfterRestart(r.fs.AfterPowerCut(0), want)
-			if resume, err := r.s.WriteThrough(); err == nil {
-				r.Error("a backup would lack the buffered record")
-			} else {
-				resume()
-			}
-			r.fs.Fail(nil)
-			commitAll(r.T, r.logs, "later")
-			if n := r.s.OfflineLogs(); n > 0 {
-				r.Errorf("%d logs stay offline", n)
-			}
-			r.s.releaseWAL()
-			r.wantAfterRestart(r.fs.AfterPowerCut(0), append(want, "later"))
-		})
-	}
+			synctest.Wait()
+		}
+		if own > 0 || r.s.OfflineLogs() != 1 {
+			r.Errorf("got %d of %d commits without the WAL and %d offline logs, want 0 and 1", own, commits, r.s.OfflineLogs())
+		}
+		if _, err := r.logs[0].Append(batch(1, 0, "rejected"), noon); !errors.Is(err, errInjected) {
+			r.Errorf("append: got %v, want %v", err, errInjected)
+		}
+		if resume, err := r.s.WriteThrough(); err == nil {
+			r.Error("a backup would lack the buffered record")
+		} else {
+			resume()
+		}
+		r.wantAfterRestart(r.fs.AfterPowerCut(0), want)
+	}, func(o *Options) { o.WALBytes = 8 << 20 })
 }
 
 func TestBackupHasWhatWasAcknowledgedDuringAFailedSync(t *testing.T) {
@@ -225,7 +239,7 @@ func TestBackupHasWhatWasAcknowledgedDuringAFailedSync(t *testing.T) {
 			r := &bufferRun{T: t, fs: c, s: openStore(t, alwaysOptions(fsys))}
 			r.logs = openSynced(t, r.s, 1, alwaysConfig())
 			commitAll(t, r.logs, "before the sync")
-			failCalls(c, "sync orders-0/", errInjected)
+			failCalls(c, "sync orders-0/", syscall.ENOSPC)
 			fsys.set(func(op, name string) {
 				if op == "sync" && strings.HasSuffix(name, logSuffix) {
 					commitAll(t, r.logs, "during the sync")
@@ -267,15 +281,10 @@ func TestBackupSkipsAFileThatAnotherProgramHasEmptied(t *testing.T) {
 	})
 }
 
-func TestBuffersFitAVolumeThatAnotherProgramHasFilled(t *testing.T) {
+func TestBuffersOutliveAVolumeThatAnotherProgramHasFilled(t *testing.T) {
 	for name, end := range map[string]func(*bufferRun){
 		"kill": func(*bufferRun) {},
-		"stop": func(r *bufferRun) {
-			terminate(r.s)
-			if got := r.onlyInMemory(); got > 0 {
-				r.Errorf("the files lack %d bytes", got)
-			}
-		},
+		"stop": func(r *bufferRun) { stop(r, r.s) },
 		"a change of the metadata, and a kill": func(r *bufferRun) {
 			must(r, r.s.spare.lend(func() error { return vfs.WriteFile(r.fs, "/data/change", []byte("x")) }))
 			r.fs.Fill()
@@ -286,20 +295,18 @@ func TestBuffersFitAVolumeThatAnotherProgramHasFilled(t *testing.T) {
 				commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
 				want := values(r, r.logs[0], 0)
 				if got := r.onlyInMemory(); got <= spareStep {
-					r.Fatalf("the buffers have %d bytes, want more than the first steps hold", got)
+					r.Fatalf("the buffers have %d bytes, want more than the first step of the spare file", got)
 				}
 				r.fs.Fill()
 				end(r)
-				after := r.fs.AfterKill()
-				after.Fill()
-				r.wantInAllLogs(after, want)
+				r.wantInAllLogs(withoutAnySpace(r, r.fs.AfterKill()), want)
 			})
 		})
 	}
 }
 
 // The other program takes whatever is free at the crash.
-func TestCrashWhileABufferBorrowsSpaceLeavesThatOfTheReplay(t *testing.T) {
+func TestCrashWhileBuffersFindNoSpaceLosesNothing(t *testing.T) {
 	for calls := range 12 {
 		withBuffers(t, 20, func(r *bufferRun) {
 			commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
@@ -315,15 +322,11 @@ func TestCrashWhileABufferBorrowsSpaceLeavesThatOfTheReplay(t *testing.T) {
 }
 
 func TestBuffersLeaveSpaceForTheMetadata(t *testing.T) {
-	withBuffers(t, 1, func(r *bufferRun) {
+	withBuffers(t, 150, func(r *bufferRun) {
+		commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
 		r.fs.Fill()
-		var err error
-		for i := 0; err == nil; i++ {
-			err = r.s.spare.lendToBuffer(maxCopyBytes, func() error {
-				return vfs.WriteFile(r.fs, fmt.Sprint("/data/buffer", i), make([]byte, maxCopyBytes))
-			})
-			r.fs.Fill()
-		}
+		r.s.writeBuffers.writeOld()
+		r.fs.Fill()
 		must(r, r.s.spare.lend(func() error { return vfs.WriteFile(r.fs, "/data/change", make([]byte, 4*maxCopyBytes)) }))
 	})
 }

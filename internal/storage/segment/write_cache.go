@@ -26,7 +26,7 @@ const (
 // A disk with slow flushes pays for them even if it has no cache. Flushing such a disk less often is not safe,
 // because it may have one: Store.turns then measures the cache, and acknowledged records stay unsynced for seconds.
 //
-// A flush makes nothing durable, because it commits no file's size. The flushWatch deals with one that fails.
+// A flush makes nothing durable, because it commits no file's size. The flushWatch sees one that fails.
 type writeCache struct {
 	flushing orderedMutex // held during a flush; precedes mu
 

@@ -210,7 +210,7 @@ func TestFailedFlushFailsTheCleanersOutput(t *testing.T) {
 			return nil, err
 		}
 		err := cleanable{l}.Replace(d.ctx, []compact.Segment{{Base: 0, Next: 1}}, nil, content)
-		if !errors.Is(err, errFlushFailed) {
+		if !errors.Is(err, ErrSync) {
 			d.t.Errorf("got %v, want the error of the flush", err)
 		}
 	}, noPeriodicSyncs)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/harness/slowdisk"
 	"kaasd/test/soak"
 )
 
@@ -33,7 +34,8 @@ type drill struct {
 	recording
 	rules  ruleFile
 	checks []check
-	pods   int // that have had an address
+	disk   *slowdisk.Disk // of prod, if an incident needs a modeled one
+	pods   int            // that have had an address
 }
 
 // newDrill returns a drill whose releases are not running yet.

@@ -3,12 +3,14 @@
 package drills
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
 
 	"kaasd/test/harness"
+	"kaasd/test/harness/slowdisk"
 )
 
 const (
@@ -16,11 +18,14 @@ const (
 	storageErrors = `KaasdWritesRejected{error="KAFKA_STORAGE_ERROR"}`
 	lostToDamage  = `KaasdRecordsLost{cause="damage",severity="critical"}`
 	lostUnsynced  = `KaasdRecordsLost{cause="unsynced",severity="warning"}`
+
+	unusable    = "has been unusable"
+	flushFailed = "stopping, because a flush of the disk has failed"
 )
 
 var storageIncidents = []incident{
 	{
-		name: "the disk fails", place: singleNode,
+		name: "the disk fails, and nothing restarts the broker", place: singleNode,
 		configure: func(d *drill) {
 			d.useVolume()
 			d.addFlags("--log-flush=interval", "--log-flush-interval-ms=5000") // so that the failure finds unsynced records
@@ -31,11 +36,56 @@ var storageIncidents = []incident{
 			for d.Metrics(d.t)["kaasd_storage_oldest_unsynced_seconds"] == 0 {
 				d.write(100)
 			}
-			return d.failDisk()
+			remedy := d.failDisk()
+			d.awaitFailure(flushFailed)
+			return remedy
+		},
+		symptoms: isZero("up"),
+		fires:    []string{"KaasdDown"},
+		may:      []string{"KaasdRecordsLost"},
+	},
+	{
+		name: "a flush fails, and a supervisor restarts the broker", place: singleNode,
+		configure: func(d *drill) {
+			d.disk = slowdisk.Mount(d.t, "ext4")
+			d.disk.EnableCache()
+			d.DataDir = filepath.Join(d.disk.Dir, "data")
+			d.t.Cleanup(d.kill) // before the unmount
+		},
+		cause: func(d *drill) func() {
+			harness.Eventually(d.t, func() error {
+				d.write(5000)
+				if info, err := os.Stat(d.segment()); err != nil || info.Size() < 2*slowdisk.BlockBytes ||
+					!d.disk.LoseAtNextFlush(d.segment(), info.Size()-slowdisk.BlockBytes) {
+					return errors.New("the end of the segment is not in the disk's cache")
+				}
+				return nil
+			})
+			d.keepWriting("checkout", 100)
+			d.awaitFailure(flushFailed)
+			harness.Eventually(d.t, d.disk.Unmount) // ext4 stops if the flush was that of its journal
+			harness.Must(d.t, d.disk.Mount())
+			d.start()
+			return nil
+		},
+		fires: []string{"KaasdDiskFlushFailed"},
+		may:   []string{"KaasdRecordsLost"},
+	},
+	{
+		name: "a segment cannot be written", place: singleNode,
+		configure: (*drill).useVolume,
+		prepare:   withWriter,
+		cause: func(d *drill) func() {
+			harness.Run(d.t, harness.Command("chattr", "+i", d.segment()))
+			return func() {
+				harness.Run(d.t, harness.Command("chattr", "-i", d.segment()))
+				d.Kill()
+				d.start()
+			}
 		},
 		symptoms: above(0, "kaasd_storage_offline_logs"),
 		fires:    []string{"KaasdPartitionsOffline"}, within: 1,
-		may:    []string{storageErrors, "KaasdRecordsLost"},
+		may:    []string{storageErrors},
 		panels: map[string]string{"Offline partitions": "> 0"},
 	},
 	{
@@ -57,7 +107,7 @@ var storageIncidents = []incident{
 		prepare:   withWriter,
 		cause: func(d *drill) func() {
 			remedy := d.failDisk()
-			d.awaitFailure()
+			d.awaitFailure(unusable)
 			return remedy
 		},
 		may:      storeAlerts,
@@ -113,7 +163,7 @@ var storageIncidents = []incident{
 		configure: (*drill).useVolume,
 		cause: func(d *drill) func() {
 			free := d.fillDisk(1 << 20)
-			d.awaitFailure()
+			d.awaitFailure(unusable)
 			return func() { free(); d.start() }
 		},
 		symptoms: isZero("up"),
@@ -177,9 +227,9 @@ func (d *drill) fillDisk(bytes int64) (free func()) {
 	return func() { harness.Must(d.t, os.Remove(filler)) }
 }
 
-// awaitFailure waits until the first broker gives up its data directory, and exits.
-func (d *drill) awaitFailure() {
-	harness.Must(d.t, d.WaitForOutput("has been unusable"))
+// awaitFailure waits until the first broker gives up its data directory with a line in its log, and exits.
+func (d *drill) awaitFailure(line string) {
+	harness.Must(d.t, d.WaitForOutput(line))
 	if d.Wait() == nil {
 		d.t.Error("the broker has exited with status 0")
 	}

@@ -4,8 +4,10 @@ package powercut
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -13,8 +15,10 @@ import (
 	"kaasd/test/harness/slowdisk"
 )
 
+const failedFlushLine = "stopping, because a flush of the disk has failed"
+
 // A flush covers the whole disk, but only its caller gets the error. Here that is a commit of another
-// log in the write-ahead log. XFS and btrfs may stop after the error, and ext4 goes on.
+// log in the write-ahead log. XFS and btrfs may stop after the error, and ext4 goes on. The broker exits.
 func TestFailedFlushLosesNothing(t *testing.T) {
 	onEachFileSystem(t, func(t *testing.T, binary, kind string) {
 		for _, victim := range []string{"records", "__kaasd_groups"} {
@@ -30,10 +34,10 @@ func TestFailedFlushLosesNothing(t *testing.T) {
 	})
 }
 
-// outliveFailedFlush loses a block of the victim's segment, stops the broker cleanly, and reboots.
+// outliveFailedFlush loses a block of the victim's segment, waits for the broker's exit, and reboots.
 func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bool) {
 	t := n.t
-	const records, recordBytes = 23, 32_000
+	const recordBytes = 32_000
 	tp, other := n.createTopic("records", 1, nil), n.createTopic("other", 1, nil)
 	conn := n.dial()
 	var offset int64
@@ -63,7 +67,9 @@ func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bo
 		}
 		return nil
 	})
-	_ = other.tryWrite(100) // it may fail with the flush
+	if other.tryWrite(100) == nil {
+		t.Error("a record is acknowledged although its flush has failed")
+	}
 	if got := disk.FailedFlushes(); got != 1 {
 		t.Fatalf("got %d failed flushes, want 1", got)
 	}
@@ -71,17 +77,10 @@ func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bo
 		disk.DropPages(segment)
 	}
 
-	var rejected error
-	for rejected == nil && tp.requests < records {
-		rejected = tp.tryWrite(recordBytes)
+	if tp.tryWrite(recordBytes) == nil {
+		t.Error("a record is acknowledged after the failed flush")
 	}
-	if rejected != nil && n.Running() {
-		t.Logf("record %d: %v", tp.requests, rejected)
-		if got := n.Metrics(t)[offlineLogs]; got == 0 {
-			t.Errorf("the partition rejects records, but %s is 0", offlineLogs)
-		}
-	}
-	_ = n.Stop() // its exit status may report the failure
+	n.awaitFailedFlush()
 	t.Cleanup(logIfFailed(t, n.Process))
 	n.volume.remount(t)
 	n.changeBootID()
@@ -97,6 +96,14 @@ func (n *node) outliveFailedFlush(disk *slowdisk.Disk, victim string, evicted bo
 		}
 	}
 	n.stopAndVerify()
+}
+
+// awaitFailedFlush waits until the broker has exited because of a failed flush.
+func (n *node) awaitFailedFlush() {
+	err := n.Wait()
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 || !strings.Contains(n.Output(), failedFlushLine) {
+		n.t.Errorf("got %v, want status 1 and the line %q", err, failedFlushLine)
+	}
 }
 
 // logIfFailed shows the output of an earlier process.

@@ -15,15 +15,17 @@
 //   - Expired segments leave no gap.
 //   - On ext4 and XFS, a broker starts on a volume that was filled after the cut, serves its records, and
 //     deletes a topic.
+//   - A broker that is not root serves every record after a kill on a volume that root has filled, and stops there with status 0.
+//   - A segment that cannot be written takes only its own partition offline.
 //
 // With log.flush=interval and os, a log loses only a tail, and no committed offset lies beyond its end.
 // Under "interval", transactions stay whole. Under "os" something must be lost, or the cuts test nothing.
 //
 // A sync fails for real on an image in a full tmpfs, as on a thin-provisioned volume.
 //
-// On a modeled disk, a flush fails and loses a cached block of a segment or of the group log, which costs no
-// record. An unreadable block of the write-ahead log stops no start. While a fast disk hangs, an offset commit
-// ends at its deadline, and the goroutines stay level.
+// On a modeled disk, a flush fails and loses a cached block of a segment or of the group log. The broker exits,
+// and its next start has every record. An unreadable block of the write-ahead log stops no start. While a fast disk
+// hangs, an offset commit ends at its deadline, and the goroutines stay level.
 //
 // On a slow disk, the light producers of a team keep up beside its backfill, and the first records of
 // 2,000 partitions take so few flushes that no client repeats them.

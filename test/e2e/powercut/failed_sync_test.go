@@ -92,7 +92,9 @@ func (n *thinNode) failSync(end func()) {
 	client := newClient(t, n.Address)
 	var producer sync.WaitGroup
 	producer.Go(func() { _ = n.produce(t.Context(), client, thinPartitions, strings.Repeat("x", 50_000)) })
-	err := n.WaitForOutput("partition is offline until restart")
+	err := n.WaitUntil(func() bool { // the file system chooses between a lack of space and an I/O error
+		return strings.Contains(n.Output(), "partition is offline until restart") || strings.Contains(n.Output(), failedFlushLine)
+	})
 	client.Close()
 	producer.Wait()
 	harness.Must(t, err)

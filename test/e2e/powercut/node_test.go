@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -156,7 +155,7 @@ func (n *node) checkReportsNoLoss(bulk ...string) {
 func (n *node) stopAndVerify() {
 	n.t.Helper()
 	harness.Must(n.t, n.Stop())
-	isSpare := func(name string) bool { return strings.HasPrefix(filepath.Base(name), "spare") } // they hold space for the next start
+	isSpare := func(name string) bool { return filepath.Base(name) == "spare" } // it holds space for the next start
 	if left := slices.DeleteFunc(n.files("wal/*"), isSpare); len(left) > 0 {
 		n.t.Errorf("the clean stop has left %q", left)
 	}

@@ -37,7 +37,7 @@
 //     later, the first group stands in for it. A longer file that lacks both is damaged.
 //  9. The caller records durably which runs it has replayed, before it removes their files. A crash
 //     could otherwise leave some of them, which would look like damage.
-//  10. Before a group is written, the caller holds the disk space that a replay of it needs.
+//  10. Before a group is written, the caller tries to hold the disk space that a replay of it needs.
 //
 // # Speed
 //

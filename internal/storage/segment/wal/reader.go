@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"sync/atomic"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
@@ -26,7 +27,8 @@ type Contents struct {
 	// BadBlocks counts the unreadable blocks. They are treated like those with a wrong checksum.
 	BadBlocks int64
 
-	files []vfs.File
+	files  []vfs.File
+	synced atomic.Bool
 }
 
 // Copies are the entries of one log, in the order of their commits.
@@ -180,6 +182,20 @@ func (c *Contents) index(groups []foundGroup) error {
 			pos += at + e.Size
 		}
 	}
+	return nil
+}
+
+// Sync makes the groups durable, because a killed process may not have synced its last one.
+func (c *Contents) Sync() error {
+	if c.synced.Load() {
+		return nil
+	}
+	for _, f := range c.files {
+		if err := f.Sync(); err != nil {
+			return err
+		}
+	}
+	c.synced.Store(true)
 	return nil
 }
 
