@@ -17,7 +17,7 @@ const contentionTime = 30 * time.Second
 // slowCommit is about what a commit takes beside fetches in turns. A faster one has nothing to gain.
 const slowCommit = 30 * time.Millisecond
 
-// noteContention is called for a slow commit of a topic, a producer that is held back, and a slow flush.
+// noteContention is called for a slow commit of a topic, a producer that is held back, and a slow periodic commit.
 func (s *Store) noteContention() { s.contended.Store(new(time.Now())) }
 
 func (s *Store) isContended() bool {

@@ -83,7 +83,7 @@ func (d *workload) runPhase(s *Store, part int) error {
 			return err
 		}
 		if i == 3 {
-			s.flush()
+			s.commitDirty()
 			if err := s.checkpoint(); err != nil {
 				return err
 			}

@@ -54,7 +54,7 @@ func TestDescriptorsComeBackAfterBurst(t *testing.T) {
 					}
 					ctx, cancel := context.WithCancel(t.Context())
 					defer cancel()
-					go newFlusher(s).run(ctx)
+					go newPeriodicCommitter(s).run(ctx)
 					time.Sleep(3 * time.Second)
 					for _, l := range logs {
 						a, err := l.Append(batch(1, 0, "again"), noon)

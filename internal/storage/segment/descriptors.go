@@ -46,12 +46,12 @@ func (s *Store) reclaimDescriptor() {
 	}
 }
 
-// closeFlushed closes the files whose fsync has succeeded, after the rest of the log's sync has found no
+// closeSynced closes the files whose fsync has succeeded, after the rest of the log's sync has found no
 // descriptor or space. If they stayed open until that rest succeeds, such logs could hold all descriptors
 // forever. The caller holds syncMu and mu.
-func (l *Log) closeFlushed() {
+func (l *Log) closeSynced() {
 	for _, seg := range l.unsyncedSegments() {
-		if seg.flushed.Load() == seg.fileSize() {
+		if seg.synced.Load() == seg.fileSize() {
 			seg.pin(false)
 			l.store.files.evict(seg)
 		}

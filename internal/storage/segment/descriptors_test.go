@@ -119,7 +119,7 @@ func exhaustDescriptors(t *testing.T, flush storage.Flush, spare int64) {
 				t.Fatalf("append: %v", err)
 			}
 		}
-		s.flush()
+		s.commitDirty()
 		s.retain(t.Context(), noon)
 		s.tryCheckpoint()
 	}
@@ -166,13 +166,13 @@ func TestIdleFileIsClosedToFreeDescriptor(t *testing.T) {
 				t.Fatalf("got %v, although all open files are unsynced", err)
 			}
 			c.left.Store(1)
-			s.flush() // it now syncs them, which also opens files
+			s.commitDirty() // it now syncs them, which also opens files
 			c.left.Store(0)
 		}
 		if _, err := l.Append(numbered(i), noon); err != nil {
 			t.Fatalf("log %d: %v", i, err)
 		}
-		s.flush()
+		s.commitDirty()
 	}
 	if err := s.Healthy(); err != nil {
 		t.Error(err)
@@ -198,7 +198,7 @@ func TestAppendToMoreLogsThanDescriptors(t *testing.T) {
 				t.Fatalf("%v: log %d: %v", flush, i, err)
 			}
 		}
-		s.flush()
+		s.commitDirty()
 		if got := s.files.n.Load(); got > 4 {
 			t.Errorf("%v: %d files stay open", flush, got)
 		}

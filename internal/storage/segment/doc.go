@@ -62,7 +62,7 @@
 // need no verification.
 //
 // A commit makes a log's appends durable (commit.go). Under FlushAlways it follows each append, and
-// moves the high watermark. Under FlushInterval the flusher asks for one in each interval. A commit of
+// moves the high watermark. Under FlushInterval a periodic commit follows in each interval. A commit of
 // up to 64 KiB is a copy in the write-ahead log, which all logs share (wal_commit.go). Any other is a
 // sync, and so is one that the WAL cannot take. On a fast disk, a caller of Wait or Sync writes the WAL itself,
 // unless it has a deadline. It then does no I/O, and waits for no lock that a write holds.
@@ -107,7 +107,7 @@
 // Only FlushAlways buffers, because the others promise that a kill loses nothing without a commit.
 //
 // A buffer is written when it has 64 KiB, after about a second, when the store's budget is nearly spent
-// (write_budget.go), and before a sync, a roll, a larger batch or a backup. Reads through segmentFile see it.
+// (buffer_budget.go), and before a sync, a roll, a larger batch or a backup. Reads through segmentFile see it.
 // Whatever hands the file to the kernel must stop at fileSize instead of size. A log needs no
 // descriptor before that write, and keeps one from then until its sync.
 //
@@ -232,7 +232,7 @@
 //	committer.mu, groupCommit.mu          in that order
 //
 // The other locks come last, and are never held during I/O: Store.mu, fileCache.mu, indexCache.mu, positionCache.mu,
-// remover.mu, writeCache.mu, flushWatch.mu, wal.Writer.mu, WaiterSet.mu, and writeBuffer.mu before writeBudget.mu.
+// remover.mu, writeCache.mu, flushWatch.mu, wal.Writer.mu, WaiterSet.mu, and writeBuffer.mu before bufferBudget.mu.
 // The backlog follows committer.mu, and precedes only the locks of Store.turns.
 // Two paths go against this order and use TryLock: fileCache locks a segment to
 // close it, and producer.Limiter locks another log to evict a producer. The WAL's writer

@@ -15,7 +15,7 @@ import (
 func (s *Store) saveEpochs(logs []*Log) map[*Log]error {
 	var mu sync.Mutex
 	unsaved := map[*Log]error{}
-	threads := flushConcurrency
+	threads := syncConcurrency
 	if s.isClosing() {
 		threads = s.bulkSyncs()
 	}

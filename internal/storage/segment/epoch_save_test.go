@@ -40,7 +40,7 @@ func TestFirstWriteAfterRestartUsesTheWAL(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s, logs := restarted(t, c, 1)
 	appendToAll(t, logs, "again")
-	if diff := cmp.Diff([]string{"sync wal", "sync wal", "syncdir wal"}, syncCalls(c, s.flush)); diff != "" {
+	if diff := cmp.Diff([]string{"sync wal", "sync wal", "syncdir wal"}, syncCalls(c, s.commitDirty)); diff != "" {
 		t.Error(diff)
 	}
 	expectBothEpochs(t, c)

@@ -60,7 +60,7 @@ func TestFailedFlushStopsTheStoreAndCostsNoRecord(t *testing.T) {
 			go func() { stopped <- s.Run(ctx) }()
 			logs := openSynced(t, s, 2, alwaysConfig())
 			commitAll(t, logs[:1], severalBlocks)
-			writeBuffers(t, s)
+			drainBuffers(t, s)
 			commitAll(t, logs[1:], "second")
 			before := len(c.Calls())
 			c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Evicts: evicts})
@@ -131,7 +131,7 @@ func TestNoCopyIsDroppedForASyncThatHasOvertakenAFailure(t *testing.T) {
 					s := openStore(t, alwaysOptions(c))
 					l := openSynced(t, s, 1, alwaysConfig())[0]
 					commitAll(t, []*Log{l}, severalBlocks)
-					writeBuffers(t, s)
+					drainBuffers(t, s)
 					failLate(c, s, func(b vfs.Block) bool { return b.Name == firstSegment }, evicts)
 					must(t, l.sync(true))
 					drop(s)
@@ -332,7 +332,7 @@ func TestUnreadableBlocksAfterAPowerCut(t *testing.T) {
 		for range 2 {
 			commitAll(t, []*Log{l}, severalBlocks)
 		}
-		writeBuffers(t, s)
+		drainBuffers(t, s)
 		killIdle(s)
 		edit(t, c, firstWALFile, func(b []byte) []byte { return append(b, make([]byte, 10*vfs.BlockSize)...) })
 		c = c.AfterKill().AfterPowerCut(0)

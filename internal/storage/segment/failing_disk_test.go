@@ -165,11 +165,11 @@ func (d *diskRun) run() *Store {
 			return nil
 		}
 		_ = d.write(s)
-		s.flush()
+		s.commitDirty()
 		s.releaseWAL()
 		s.tryCheckpoint()
 		_ = d.write(s)
-		s.flush()
+		s.commitDirty()
 		if d.batches > int64(4*len(d.logs)) {
 			_ = d.syncAndTrim(s)
 		}

@@ -108,7 +108,7 @@ func TestSyncRetriesAfterFullDisk(t *testing.T) {
 		}
 		return nil
 	})
-	s.flush()
+	s.commitDirty()
 	if err := d.append(l); err != nil {
 		t.Errorf("append: %v", err)
 	}
@@ -116,7 +116,7 @@ func TestSyncRetriesAfterFullDisk(t *testing.T) {
 		t.Errorf("store is unhealthy: %v", s.Healthy())
 	}
 	c.Fail(nil)
-	s.flush()
+	s.commitDirty()
 	d.check(t, c.AfterPowerCut(0), true)
 	s2 := openStore(t, testOptions(c.AfterPowerCut(0), "/data"))
 	if end := openLog(t, s2, d.config()).Offsets().End; end != 8 {

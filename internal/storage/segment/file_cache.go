@@ -89,8 +89,8 @@ func (f *fileCache) evict(s *segment) {
 	}
 }
 
-// trim closes idle files above the limit. It runs after a flush, which unpins files. If mu is taken,
-// perhaps by a close that hangs, it leaves them to the next flush.
+// trim closes idle files above the limit. It runs after a periodic commit, which unpins files. If mu is taken,
+// perhaps by a close that hangs, it leaves them to the next one.
 func (f *fileCache) trim() {
 	if !f.mu.TryLock() {
 		return

@@ -24,9 +24,9 @@ func (b beforeRename) Rename(from, to string) error {
 	return b.FS.Rename(from, to)
 }
 
-// If a start on a full disk cannot sync the recovered segments, both the flusher and the first request
+// If a start on a full disk cannot sync the recovered segments, both the periodic commit and the first request
 // under FlushAlways do. Together they would use the same temporary files and take the log offline.
-func TestFirstUseWaitsForTheFlusher(t *testing.T) {
+func TestFirstUseWaitsForThePeriodicCommit(t *testing.T) {
 	uses := map[string]func(*Log) error{
 		"Append":     func(l *Log) error { _, err := l.Append(batch(1, 0, "x"), noon); return err },
 		"Epochs":     func(l *Log) error { _, err := l.Epochs(); return err },
@@ -72,11 +72,11 @@ func TestFirstUseWaitsForTheFlusher(t *testing.T) {
 			opened.Store(true)
 			d.flush = storage.FlushAlways
 			l = openLog(t, s, d.config())
-			s.flush()
+			s.commitDirty()
 			firstUse.Wait()
 
 			if !started.Load() {
-				t.Fatal("the flusher wrote no index")
+				t.Fatal("the periodic commit wrote no index")
 			}
 			must(t, s.Healthy())
 			if got := len(values(t, l, 0)); got < records {

@@ -45,7 +45,7 @@ func hangDisk(t *testing.T, flush storage.Flush, sizes []int, walBytes int64) {
 	cfg := defaultConfig()
 	cfg.Flush = flush
 	cfg.SegmentBytes = int64(sizes[0]) + 400
-	logs := openSynced(t, s, 2*maxFlushPhases, cfg)
+	logs := openSynced(t, s, 2*maxPhases, cfg)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- s.Run(ctx) }()
@@ -92,7 +92,7 @@ func TestFlushDoesNotWaitForHungClose(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
 	s.files.mu.Lock()
 	rescue := time.AfterFunc(10*time.Second, s.files.mu.Unlock)
-	s.flush()
+	s.commitDirty()
 	if !rescue.Stop() {
 		t.Fatal("the flush has waited for the file cache")
 	}

@@ -24,7 +24,7 @@ import (
 type Log struct {
 	store  *Store
 	tp     kafka.TopicPartition
-	serial uint32 // decides its phase; see flusher
+	serial uint32 // decides its phase; see periodicCommitter
 	cfg    atomic.Pointer[storage.Config]
 
 	// offsetsKnown means that start, end and hw are valid. The checkpoint can supply
@@ -45,7 +45,7 @@ type Log struct {
 	loadFailed      atomic.Pointer[failure]        // non-nil if the last attempt to load it has failed
 	deleted         atomic.Bool                    // set with syncMu and mu
 	dirty           atomic.Bool                    // in Store.dirty
-	flushing        atomic.Bool                    // the flusher has taken it, and has not synced it yet
+	inPhase         atomic.Bool                    // the periodic commit has taken it, and has not synced it yet
 	writingCopied   atomic.Bool                    // see writeCopied
 	retentionQueued atomic.Bool                    // in Store.rolled
 
@@ -115,7 +115,7 @@ func (l *Log) ready() error {
 	if l.serving.Load() {
 		return nil
 	}
-	// The flusher may be syncing a log that was recovered at startup. A second sync of the
+	// The periodic commit may be syncing a log that was recovered at startup. A second sync of the
 	// same segments would rename its temporary files away.
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()

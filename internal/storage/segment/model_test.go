@@ -240,7 +240,7 @@ func (m *model) step(rng *rand.Rand) {
 	case n < 87:
 		m.clean(time.Duration(rng.IntN(90)) * time.Minute)
 	case n < 91:
-		m.store.flush()
+		m.store.commitDirty()
 		must(m.t, m.store.checkpoint())
 	case n < 94:
 		m.store.work.Wait()

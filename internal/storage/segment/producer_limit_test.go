@@ -117,7 +117,7 @@ func TestProducerLimitAppliesDuringRecovery(t *testing.T) {
 			for id := range int64(400) {
 				appendBatch(t, l, producerBatch(1000-id, 0))
 			}
-			s.flush()
+			s.commitDirty()
 			if err := s.checkpoint(); err != nil {
 				t.Fatal(err)
 			}

@@ -111,7 +111,7 @@ func TestSequencesSurviveRestarts(t *testing.T) {
 		"clean and rolled": {func(t testing.TB, s *Store) { stop(t, s) }, 200},
 		"kill and rolled":  {func(_ testing.TB, s *Store) { kill(s) }, 200},
 		"rolled, synced, killed": {func(_ testing.TB, s *Store) {
-			s.flush()
+			s.commitDirty()
 			if s.checkpoint() != nil {
 				panic("checkpoint")
 			}

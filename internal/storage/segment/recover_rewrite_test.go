@@ -114,7 +114,7 @@ func TestShutdownNotesAFailedSyncOnceTheDiskIsBack(t *testing.T) {
 	s := openStore(t, o)
 	appendBatch(t, openLog(t, s, smallSegments()), batch(1, 0, "x"))
 	failCalls(fs, "sync", errDisk)
-	s.flush()
+	s.commitDirty()
 	fs.Fail(nil)
 	terminate(s)
 	o.FS = fs.AfterPowerCut(0)

@@ -24,7 +24,7 @@ func (s *Store) Run(ctx context.Context) error {
 	s.remover.start()
 	running, stopTasks := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
-	for _, run := range []func(context.Context){newFlusher(s).run, s.cleaner.Run, s.runRetention, s.runCheckpoints, s.writeBuffers.run} {
+	for _, run := range []func(context.Context){newPeriodicCommitter(s).run, s.cleaner.Run, s.runRetention, s.runCheckpoints, s.bufferBudget.run} {
 		tasks.Go(func() { run(running) })
 	}
 	select {

@@ -271,7 +271,7 @@ func TestConcurrentAppendsAndReads(t *testing.T) {
 			})
 			g.Go(func() {
 				for range 20 {
-					s.flush()
+					s.commitDirty()
 					if err := s.checkpoint(); err != nil {
 						t.Error(err)
 					}

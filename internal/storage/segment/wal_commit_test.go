@@ -157,7 +157,7 @@ func TestOnlySmallAppendsUseTheWAL(t *testing.T) {
 		logs[4].Configure(strict)
 		appendToAll(t, append(logs, internal.(*Log)), "second")
 		appendBatch(t, logs[2], batch(1, 0, strings.Repeat("x", maxCopyBytes)))
-		if diff := cmp.Diff([]string{"sync orders-2", "sync orders-4", "sync wal"}, syncCalls(c, s.flush)); diff != "" {
+		if diff := cmp.Diff([]string{"sync orders-2", "sync orders-4", "sync wal"}, syncCalls(c, s.commitDirty)); diff != "" {
 			t.Error(diff)
 		}
 		if diff := cmp.Diff([]int64{2, 2, 3, 1, 2}, endsAfterPowerCut(t, c, 5)); diff != "" {
@@ -240,7 +240,7 @@ func TestFlusherLeavesNoBatchToAnEndingCommit(t *testing.T) {
 		l.Configure(defaultConfig())
 		appendBatch(t, l, batch(1, 0, "third"))
 		l.Configure(alwaysConfig())
-		s.flush()
+		s.commitDirty()
 		s.work.Wait()
 		if got := endsAfterPowerCut(t, c, 1); got[0] != 3 {
 			t.Errorf("got the end offset %d, want 3", got)
@@ -446,13 +446,13 @@ func TestLogsInTheWALStayWithinTheDescriptors(t *testing.T) {
 			must(t, err)
 			commitAll(t, []*Log{l.(*Log)}, "first")
 			if i < 10 {
-				s.flush()
+				s.commitDirty()
 			}
 			if got := s.files.n.Load(); got > 32 {
 				t.Fatalf("%d files are open, want at most 32", got)
 			}
 		}
-		s.flush()
+		s.commitDirty()
 		if got := s.files.n.Load(); got > 12 {
 			t.Errorf("after a flush interval, %d files are open, want at most 12", got)
 		}

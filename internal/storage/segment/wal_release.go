@@ -13,7 +13,7 @@ const (
 	releaseFrom = 0.5
 
 	// A release syncs one log at a time, which leaves the disk's queue to the commits. After slowAfter, it syncs
-	// flushConcurrency logs. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
+	// syncConcurrency logs. Syncs that share no flushes would otherwise keep a slow disk busy for minutes.
 	slowAfter = 2 * time.Second
 
 	// A release that would not end before hurryFrom syncs behindSyncs logs at a time. That mostly spares the commits
@@ -86,7 +86,7 @@ func (s *Store) releaseLocked() {
 	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(a.serial, b.serial) })
 	start, limit, hurried := time.Now(), 1, 2*s.o.FlushThreads
 	var wg sync.WaitGroup
-	synced, running := make(chan struct{}, max(hurried, flushConcurrency)), 0
+	synced, running := make(chan struct{}, max(hurried, syncConcurrency)), 0
 	for i, l := range logs {
 		fill := w.Fill()
 		isBehind := (fill-releaseFrom)/(hurryFrom-releaseFrom) > float64(i+1)/float64(len(logs))
@@ -94,8 +94,8 @@ func (s *Store) releaseLocked() {
 		case limit < hurried && fill >= hurryFrom:
 			limit = hurried
 			s.syncs.Resize(s.o.FlushThreads + hurried)
-		case limit < flushConcurrency && time.Since(start) > slowAfter:
-			limit = flushConcurrency
+		case limit < syncConcurrency && time.Since(start) > slowAfter:
+			limit = syncConcurrency
 		case limit == 1 && isBehind:
 			limit = behindSyncs
 		}

@@ -17,7 +17,7 @@ func TestReleaseSyncsMoreLogsAtOnceOnlyIfItMust(t *testing.T) {
 		want     int
 	}{
 		"at leisure":     {time.Millisecond, 1, 1},
-		"on a slow disk": {time.Second, 1, flushConcurrency},
+		"on a slow disk": {time.Second, 1, syncConcurrency},
 		"out of space":   {time.Second, 60, 32},
 	} {
 		t.Run(name, func(t *testing.T) {

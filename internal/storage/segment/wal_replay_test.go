@@ -248,7 +248,7 @@ func killedWithCopies(t *testing.T) *vfs.Crash {
 		for _, value := range []string{"second", "third", "fourth"} {
 			commitAll(t, logs, value)
 		}
-		writeBuffers(t, s)
+		drainBuffers(t, s)
 		killIdle(s)
 	})
 	return c

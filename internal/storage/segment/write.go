@@ -20,16 +20,16 @@ func (l *Log) storeBatch(seg *segment, b record.Batch, cfg *storage.Config) erro
 	}
 	buffer := seg.buffer.Load()
 	fits := func() bool { return isCopied && len(buffer.bytes())+len(b) <= maxCopyBytes }
-	mayWait := l.store.writeBuffers.mayDelay()
+	mayWait := l.store.bufferBudget.mayDelay()
 	if !mayWait || !fits() || l.unwritable {
-		if err := l.writeBuffer(seg); err != nil {
+		if err := l.drainBuffer(seg); err != nil {
 			return err
 		}
 	}
 	if mayWait && fits() && buffer.add(b, pos, false) {
 		return nil
 	}
-	if err := l.writeBuffer(seg); err != nil { // the budget is spent
+	if err := l.drainBuffer(seg); err != nil { // the budget is spent
 		return err
 	}
 	if err := l.writeDirectly(seg, b, cfg); err != nil {
@@ -72,13 +72,13 @@ func undoWrite(file *segmentFile, size int64) error {
 	return file.Truncate(size)
 }
 
-// writeBuffer writes the batches that are only in the segment's buffer to its file. The buffer keeps those
+// drainBuffer writes the batches that are only in the segment's buffer to its file. The buffer keeps those
 // that still await their commit. seg may be nil. The caller holds mu.
 //
 // After a failure, the WAL keeps the batches. Without space or descriptors, so does the buffer, and the log rejects
 // appends until a write succeeds. Any other failure takes it offline. If the file still ends with a part of the
 // batches, a later write or a replay completes it.
-func (l *Log) writeBuffer(seg *segment) error {
+func (l *Log) drainBuffer(seg *segment) error {
 	if seg == nil || seg.buffer.Load() == nil {
 		return nil
 	}
@@ -123,14 +123,14 @@ func appendTo(file *segmentFile, batches []byte, size int64) error {
 	return err
 }
 
-// emptyBuffer is writeBuffer, and frees the buffer unless a commit still needs it. It logs its errors.
+// emptyBuffer is drainBuffer, and frees the buffer unless a commit still needs it. It logs its errors.
 // The caller holds mu.
 func (l *Log) emptyBuffer() error {
 	seg := l.last()
 	if seg == nil || l.failed.Load() != nil {
 		return nil
 	}
-	if err := l.writeBuffer(seg); err != nil {
+	if err := l.drainBuffer(seg); err != nil {
 		return l.appendError(err)
 	}
 	if b := seg.buffer.Load(); len(b.bytes()) == 0 {

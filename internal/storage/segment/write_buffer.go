@@ -58,7 +58,7 @@ func (b *writeBuffer) add(batch []byte, pos int64, isWritten bool) bool {
 	var grown *chunk
 	if size := len(old) + len(batch); size > cap(old) {
 		capacity := max(1<<bits.Len(uint(size-1)), minBufferBytes)
-		if !b.log.store.writeBuffers.grow(b, cap(old), capacity) {
+		if !b.log.store.bufferBudget.grow(b, cap(old), capacity) {
 			return false
 		}
 		grown = newChunk(capacity)
@@ -110,7 +110,7 @@ func (b *writeBuffer) free() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.chunk != nil {
-		b.log.store.writeBuffers.remove(b, cap(b.chunk.data))
+		b.log.store.bufferBudget.remove(b, cap(b.chunk.data))
 		b.recycle()
 		b.unwritten = 0
 	}

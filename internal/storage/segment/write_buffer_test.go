@@ -39,7 +39,7 @@ func withBuffers(t *testing.T, partitions int32, test func(*bufferRun), options 
 }
 
 // runBudget starts only the goroutine that writes buffers.
-func (r *bufferRun) runBudget() { go r.s.writeBuffers.run(r.Context()) }
+func (r *bufferRun) runBudget() { go r.s.bufferBudget.run(r.Context()) }
 
 // onlyInMemory returns the bytes that the logs' files lack.
 func (r *bufferRun) onlyInMemory() (bytes int64) {
@@ -313,7 +313,7 @@ func TestCrashWhileBuffersFindNoSpaceLosesNothing(t *testing.T) {
 			want := values(r, r.logs[0], 0)
 			r.fs.Fill()
 			r.fs.CutAt(len(r.fs.Calls())+1+calls, 0)
-			r.s.writeBuffers.writeOld()
+			r.s.bufferBudget.writeOld()
 			after := r.fs.AfterKill()
 			after.Fill()
 			r.wantInAllLogs(after, want)
@@ -325,7 +325,7 @@ func TestBuffersLeaveSpaceForTheMetadata(t *testing.T) {
 	withBuffers(t, 150, func(r *bufferRun) {
 		commitAll(r.T, r.logs, strings.Repeat("x", 60_000))
 		r.fs.Fill()
-		r.s.writeBuffers.writeOld()
+		r.s.bufferBudget.writeOld()
 		r.fs.Fill()
 		must(r, r.s.spare.lend(func() error { return vfs.WriteFile(r.fs, "/data/change", make([]byte, 4*maxCopyBytes)) }))
 	})
@@ -347,14 +347,14 @@ func (r *bufferRun) wantInAllLogs(fsys vfs.FS, want []string) {
 func TestLargestBuffersAreWrittenFirst(t *testing.T) {
 	const budget = 1 << 20
 	withBuffers(t, 100, func(r *bufferRun) {
-		r.s.writeBuffers.limit = budget
+		r.s.bufferBudget.limit = budget
 		r.runBudget()
 		quiet, busy := r.logs[:50], r.logs[50:]
 		commitAll(r.T, quiet, "small")
 		for _, l := range busy {
 			commitAll(r.T, []*Log{l}, strings.Repeat("x", 30_000))
 			synctest.Wait()
-			if got := r.s.writeBuffers.used(); got > budget*3/4 {
+			if got := r.s.bufferBudget.used(); got > budget*3/4 {
 				r.Fatalf("the buffers have %d bytes", got)
 			}
 		}
@@ -364,7 +364,7 @@ func TestLargestBuffersAreWrittenFirst(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * bufferTime)
-		if got := r.s.writeBuffers.used(); got != 0 {
+		if got := r.s.bufferBudget.used(); got != 0 {
 			r.Errorf("idle logs hold %d bytes", got)
 		}
 	})
@@ -382,7 +382,7 @@ func TestBuffersStayWithinTheirMemoryWhileTheDiskHangs(t *testing.T) {
 		for range 3 {
 			appendToAll(t, logs, strings.Repeat("x", 20_000))
 		}
-		if got := s.writeBuffers.used(); got == 0 || got > 4<<20 {
+		if got := s.bufferBudget.used(); got == 0 || got > 4<<20 {
 			t.Errorf("the buffers have %d bytes, want up to 4 MiB", got)
 		}
 		commitAll(t, logs, "last")
@@ -393,7 +393,7 @@ func TestBuffersStayWithinTheirMemoryWhileTheDiskHangs(t *testing.T) {
 		for _, l := range logs {
 			must(t, s.Delete(l.tp, l.id))
 		}
-		if got := s.writeBuffers.used(); got != 0 {
+		if got := s.bufferBudget.used(); got != 0 {
 			t.Errorf("deleted logs hold %d bytes", got)
 		}
 	})
@@ -470,8 +470,8 @@ func TestAgeOfASegmentIsThatOfItsLastAppend(t *testing.T) {
 	})
 }
 
-// writeBuffers gives the files, unsynced, what the logs have buffered.
-func writeBuffers(t *testing.T, s *Store) {
+// drainBuffers gives the files, unsynced, what the logs have buffered.
+func drainBuffers(t *testing.T, s *Store) {
 	t.Helper()
 	resume, err := s.WriteThrough()
 	resume()

@@ -94,7 +94,7 @@ func TestTenantThatSlowsDownWaitsNoMore(t *testing.T) {
 // The bursts use half of the disk, and each fits the tenant's backlog.
 func TestBurstsAfterABackfillWaitNoMore(t *testing.T) {
 	onSlowDisk(t, 100e6, 0, func(d *slowStore) {
-		logs := d.topic("shop", maxFlushPhases, storage.FlushInterval) // so that some are always unsynced
+		logs := d.topic("shop", maxPhases, storage.FlushInterval) // so that some are always unsynced
 		writer := newTeam("shop").writer
 		b := batch(1, 0, strings.Repeat("x", 1e6))
 		var flow turns.Flow

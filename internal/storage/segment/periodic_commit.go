@@ -15,47 +15,47 @@ import (
 )
 
 const (
-	// flushConcurrency is the number of logs that periodic syncs take at once.
-	flushConcurrency = 8
+	// syncConcurrency is the number of logs that periodic syncs take at once.
+	syncConcurrency = 8
 
-	// A flush interval has up to maxFlushPhases phases of at least minFlushPhase each.
-	maxFlushPhases = 8
-	minFlushPhase  = 50 * time.Millisecond
+	// log.flush.interval.ms has up to maxPhases phases of at least minPhase each.
+	maxPhases = 8
+	minPhase  = 50 * time.Millisecond
 )
 
-// flusher makes the dirty logs durable once per interval.
+// periodicCommitter makes the dirty logs durable once per interval.
 //
 // Syncing all of them at once would fill the disk's queue and the processors for a part
 // of each interval, and requests would wait. So the logs are divided among phases, which are
 // spread over the interval. A log keeps its phase, so its syncs are still one interval apart.
-type flusher struct {
+type periodicCommitter struct {
 	store  *Store
 	phases int
 	slots  *turns.Slots // bounds the syncs of all phases together
 
-	waiting [maxFlushPhases]atomic.Bool // a flush of the phase waits for its commits
+	waiting [maxPhases]atomic.Bool // a commit of the phase waits for its commits
 }
 
-func newFlusher(s *Store) *flusher {
-	n := min(max(s.o.FlushInterval/minFlushPhase, 1), maxFlushPhases)
-	return &flusher{store: s, phases: int(n), slots: turns.New(flushConcurrency)}
+func newPeriodicCommitter(s *Store) *periodicCommitter {
+	n := min(max(s.o.FlushInterval/minPhase, 1), maxPhases)
+	return &periodicCommitter{store: s, phases: int(n), slots: turns.New(syncConcurrency)}
 }
 
-// run gives each flush its own goroutine, so that a slow log delays no other log's next sync. A flush
+// run gives each commit of a phase its own goroutine, so that a slow log delays no other log's next sync. One
 // must not wait for what an earlier one waits for, or they would pile up while the disk hangs.
-func (f *flusher) run(ctx context.Context) {
-	interval := f.store.o.FlushInterval
+func (c *periodicCommitter) run(ctx context.Context) {
+	interval := c.store.o.FlushInterval
 	var wg sync.WaitGroup
-	for phase := range f.phases {
+	for phase := range c.phases {
 		wg.Go(func() {
-			first := interval - interval/time.Duration(f.phases)*time.Duration(phase)
+			first := interval - interval/time.Duration(c.phases)*time.Duration(phase)
 			if !ctxtime.Sleep(ctx, first) {
 				return
 			}
 			tick := time.NewTicker(interval)
 			defer tick.Stop()
 			for ctx.Err() == nil {
-				wg.Go(func() { f.flushUntilOnTime(ctx, phase) })
+				wg.Go(func() { c.commitUntilOnTime(ctx, phase) })
 				select {
 				case <-ctx.Done():
 				case <-tick.C:
@@ -66,23 +66,23 @@ func (f *flusher) run(ctx context.Context) {
 	wg.Wait()
 }
 
-// flushUntilOnTime repeats a flush that took so long that its logs have missed the next one.
-func (f *flusher) flushUntilOnTime(ctx context.Context, phase int) {
+// commitUntilOnTime repeats the commit of a phase that took so long that its logs have missed the next one.
+func (c *periodicCommitter) commitUntilOnTime(ctx context.Context, phase int) {
 	for late := true; late && ctx.Err() == nil; {
 		start := time.Now()
-		f.flush(phase)
+		c.commitPhase(phase)
 		if time.Since(start) > backlog.MinSlack {
-			f.store.noteContention()
+			c.store.noteContention()
 		}
-		late = time.Since(start) >= f.store.o.FlushInterval
+		late = time.Since(start) >= c.store.o.FlushInterval
 	}
 }
 
-// flush syncs the dirty logs of a phase, except those that an earlier flush still has. Under FlushOS it
+// commitPhase commits the dirty logs of a phase, except those that an earlier call still has. Under FlushOS it
 // syncs only sealed segments, which bounds recovery time.
-func (f *flusher) flush(phase int) {
-	due := f.store.drainDirty(func(l *Log) bool {
-		return int(l.serial%uint32(f.phases)) == phase && l.flushing.CompareAndSwap(false, true)
+func (c *periodicCommitter) commitPhase(phase int) {
+	due := c.store.drainDirty(func(l *Log) bool {
+		return int(l.serial%uint32(c.phases)) == phase && l.inPhase.CompareAndSwap(false, true)
 	})
 	var ready, copied []*Log
 	large := map[turns.Tenant][]*Log{}
@@ -100,14 +100,14 @@ func (f *flusher) flush(phase int) {
 	var wg sync.WaitGroup
 	for writer, logs := range large {
 		wg.Go(func() {
-			forEach(logs, flushConcurrency, func(l *Log) { l.writeEarly(writer) })
-			forEach(logs, flushConcurrency, f.syncAlone)
+			forEach(logs, syncConcurrency, func(l *Log) { l.writeEarly(writer) })
+			forEach(logs, syncConcurrency, c.syncAlone)
 		})
 	}
-	f.syncEach(&wg, ready)
-	f.commitAll(phase, copied)
+	c.syncEach(&wg, ready)
+	c.commitAll(phase, copied)
 	wg.Wait()
-	f.store.files.trim()
+	c.store.files.trim()
 }
 
 // leavesSyncToWAL reports whether the log's files can stay unsynced until the WAL's release.
@@ -120,7 +120,7 @@ func (l *Log) leavesSyncToWAL() bool {
 }
 
 // commitAll commits what is not durable yet, mostly in one group. It syncs only sealed segments.
-func (f *flusher) commitAll(phase int, logs []*Log) {
+func (c *periodicCommitter) commitAll(phase int, logs []*Log) {
 	var outcomes []*outcome
 	var rolled []*Log
 	for _, l := range logs {
@@ -131,42 +131,42 @@ func (f *flusher) commitAll(phase int, logs []*Log) {
 			rolled = append(rolled, l)
 		}
 		if l.commit.syncedEnd.Load() < l.end.Load() && l.failed.Load() == nil {
-			f.store.markDirty(l) // for reclaimDescriptor
+			c.store.markDirty(l) // for reclaimDescriptor
 		}
-		l.flushing.Store(false)
+		l.inPhase.Store(false)
 	}
-	f.store.groups.start(true)
-	forEach(rolled, flushConcurrency, func(l *Log) {
+	c.store.groups.start(true)
+	forEach(rolled, syncConcurrency, func(l *Log) {
 		defer l.commit.syncingSealed.Store(false)
 		_ = l.sync(false) // it logs its errors
 	})
 	// The commits need no waiter. One is enough to notice that they are late.
-	if len(outcomes) == 0 || !f.waiting[phase].CompareAndSwap(false, true) {
+	if len(outcomes) == 0 || !c.waiting[phase].CompareAndSwap(false, true) {
 		return
 	}
-	defer f.waiting[phase].Store(false)
+	defer c.waiting[phase].Store(false)
 	for _, r := range outcomes {
 		select {
 		case <-r.done:
-		case <-f.store.closed:
+		case <-c.store.closed:
 		}
 	}
 }
 
 // syncEach starts a sync for each log. The tenants take turns.
-func (f *flusher) syncEach(wg *sync.WaitGroup, all []*Log) {
+func (c *periodicCommitter) syncEach(wg *sync.WaitGroup, all []*Log) {
 	byTenant := map[turns.Tenant][]*Log{}
 	for _, l := range all {
 		key := l.syncTenant()
 		byTenant[key] = append(byTenant[key], l)
 	}
 	for _, logs := range byTenant {
-		wg.Go(func() { forEach(logs, flushConcurrency, f.syncAlone) })
+		wg.Go(func() { forEach(logs, syncConcurrency, c.syncAlone) })
 	}
 }
 
-func (f *flusher) syncAlone(l *Log) {
-	defer l.flushing.Store(false)
+func (c *periodicCommitter) syncAlone(l *Log) {
+	defer l.inPhase.Store(false)
 	if l.hasLargeAppend() { // the long part needs no slot
 		l.syncMu.Lock()
 		l.catchUp()
@@ -174,10 +174,10 @@ func (f *flusher) syncAlone(l *Log) {
 	}
 	// With syncMu, this wait would also delay the log's commits.
 	key := l.syncTenant()
-	if turn := f.slots.Acquire(func() turns.Tenant { return key }); turn != nil {
+	if turn := c.slots.Acquire(func() turns.Tenant { return key }); turn != nil {
 		<-turn
 	}
-	defer f.slots.Release()
+	defer c.slots.Release()
 	_ = l.sync(l.cfg.Load().Flush != storage.FlushOS) // it logs its errors
 }
 

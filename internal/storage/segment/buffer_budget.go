@@ -20,8 +20,8 @@ const (
 	bufferTime = time.Second
 )
 
-// writeBudget bounds the memory of a store's write buffers. It is safe for concurrent use.
-type writeBudget struct {
+// bufferBudget bounds the memory of a store's write buffers. It is safe for concurrent use.
+type bufferBudget struct {
 	store *Store
 	limit int64         // bytes
 	wake  chan struct{} // there is a first buffer, or the budget is nearly spent
@@ -32,19 +32,19 @@ type writeBudget struct {
 	buffers map[*writeBuffer]int // the capacity of each
 }
 
-func newWriteBudget(s *Store) *writeBudget {
+func newBufferBudget(s *Store) *bufferBudget {
 	limit := min(maxBufferedBytes, s.o.MaxUnwrittenBytes/4)
-	return &writeBudget{store: s, limit: limit, wake: make(chan struct{}, 1), buffers: map[*writeBuffer]int{}}
+	return &bufferBudget{store: s, limit: limit, wake: make(chan struct{}, 1), buffers: map[*writeBuffer]int{}}
 }
 
 // mayDelay reports whether a batch may be in a buffer before it is in its file. The next start must then expect
 // that only the WAL has it.
-func (w *writeBudget) mayDelay() bool {
+func (w *bufferBudget) mayDelay() bool {
 	return w.holds.Load() == 0 && w.store.props.Load().allSynced
 }
 
 // grow reports whether a buffer may grow from one capacity to another.
-func (w *writeBudget) grow(b *writeBuffer, from, to int) bool {
+func (w *bufferBudget) grow(b *writeBuffer, from, to int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	next := w.bytes + int64(to-from)
@@ -61,21 +61,21 @@ func (w *writeBudget) grow(b *writeBuffer, from, to int) bool {
 	return true
 }
 
-func (w *writeBudget) remove(b *writeBuffer, capacity int) {
+func (w *bufferBudget) remove(b *writeBuffer, capacity int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.bytes -= int64(capacity)
 	delete(w.buffers, b)
 }
 
-func (w *writeBudget) used() int64 {
+func (w *bufferBudget) used() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.bytes
 }
 
 // largestFirst returns the logs that have a buffer.
-func (w *writeBudget) largestFirst() []*Log {
+func (w *bufferBudget) largestFirst() []*Log {
 	w.mu.Lock()
 	sizes := maps.Clone(w.buffers)
 	w.mu.Unlock()
@@ -90,7 +90,7 @@ func (w *writeBudget) largestFirst() []*Log {
 
 // run writes buffers when they are old, and the largest when the budget is nearly spent. No producer thus waits
 // for the file of another log. If this falls behind, an append that finds no memory writes to its own file.
-func (w *writeBudget) run(ctx context.Context) {
+func (w *bufferBudget) run(ctx context.Context) {
 	var old <-chan time.Time // nil while there is no buffer
 	for {
 		select {
@@ -109,18 +109,18 @@ func (w *writeBudget) run(ctx context.Context) {
 }
 
 // writeOld writes the buffers, as long as descriptors are plentiful. The others wait for their log's sync.
-func (w *writeBudget) writeOld() {
+func (w *bufferBudget) writeOld() {
 	files := w.store.files
 	for _, l := range w.largestFirst() {
 		l.tryEmptyBuffer(files.n.Load() < int64(files.max/2))
 	}
 }
 
-func (w *writeBudget) writeLargest(ctx context.Context) {
+func (w *bufferBudget) writeLargest(ctx context.Context) {
 	if w.used() <= w.limit*3/4 {
 		return
 	}
-	forEach(w.largestFirst(), flushConcurrency, func(l *Log) {
+	forEach(w.largestFirst(), syncConcurrency, func(l *Log) {
 		if w.used() <= w.limit/2 || ctx.Err() != nil {
 			return
 		}
@@ -148,26 +148,26 @@ func (l *Log) tryEmptyBuffer(mayOpen bool) {
 // WriteThrough writes all buffers, and has each append written at once until resume is called. The files then have
 // every acknowledged batch, as a backup needs. The caller must call resume even after an error.
 func (s *Store) WriteThrough() (resume func(), err error) {
-	s.writeBuffers.holds.Add(1)
+	s.bufferBudget.holds.Add(1)
 	// An append that has missed the change holds its log's lock, and may not have a buffer yet.
 	for _, l := range s.all() {
 		if seg := l.last(); seg != nil && seg.fileSize() < seg.size.Load() && s.files.isScarce() {
 			_ = l.sync(true) // so that its file can be closed; emptyBuffer returns the error
 		}
 		l.mu.Lock()
-		err = errors.Join(err, l.emptyBuffer(), l.writeOfflineBuffer())
+		err = errors.Join(err, l.emptyBuffer(), l.drainOfflineBuffer())
 		l.mu.Unlock()
 	}
-	return func() { s.writeBuffers.holds.Add(-1) }, err
+	return func() { s.bufferBudget.holds.Add(-1) }, err
 }
 
-// writeOfflineBuffer writes the buffer of an offline log, which emptyBuffer skips. The WAL may have committed its
+// drainOfflineBuffer writes the buffer of an offline log, which emptyBuffer skips. The WAL may have committed its
 // batches during the sync that then failed. A file that another program has removed or replaced is left alone:
 // that loss has been reported, and must not prevent the backup of other logs. The caller holds mu.
-func (l *Log) writeOfflineBuffer() error {
+func (l *Log) drainOfflineBuffer() error {
 	seg := l.last()
 	if l.failed.Load() == nil || l.deleted.Load() || seg == nil || seg.fileSize() == seg.size.Load() || seg.checkFile() != nil {
 		return nil
 	}
-	return l.writeBuffer(seg)
+	return l.drainBuffer(seg)
 }

@@ -12,16 +12,16 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// flush makes all logs durable, as the passing of one interval does.
-func (s *Store) flush() {
-	f := newFlusher(s)
+// commitDirty makes all logs durable, as the passing of one interval does.
+func (s *Store) commitDirty() {
+	f := newPeriodicCommitter(s)
 	f.phases = 1
-	f.flush(0)
+	f.commitPhase(0)
 }
 
 // syncAll syncs the files of all logs, as the passing of one checkpoint interval does.
 func (s *Store) syncAll() {
-	s.flush()
+	s.commitDirty()
 	s.releaseWAL()
 }
 
