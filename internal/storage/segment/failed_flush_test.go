@@ -286,6 +286,80 @@ func TestFailedFlushDuringTheRecoveryCostsNoRecord(t *testing.T) {
 	}
 }
 
+// The first log's sync finds no descriptor, and the failure of the second then reaches what the first has written.
+func TestFailureOfALaterLogReachesNoUnsyncedReplay(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	config := alwaysConfig()
+	config.SegmentBytes = int64(len(severalBlocks)) + 1000
+	s := openStore(t, alwaysOptions(c))
+	logs := openSynced(t, s, 2, config)
+	must(t, s.checkpoint())
+	commitAll(t, logs, severalBlocks)
+	commitAll(t, logs, severalBlocks)
+	killIdle(s)
+	c = c.AfterPowerCut(0)
+
+	hooks := &hookFS{FS: c}
+	hooks.set(func(op, name string) {
+		if op == "sync" && strings.HasPrefix(name, "/data/orders-1/") {
+			c.FailFlush(vfs.FailedFlush{Loses: func(b vfs.Block) bool { return strings.HasSuffix(b.Name, logSuffix) }})
+		}
+	})
+	written := false // only its second load gets to replay
+	c.Fail(func(call string) error {
+		isFirstWrite := !written && strings.HasPrefix(call, "write orders-0/")
+		written = written || isFirstWrite
+		if isFirstWrite || strings.HasPrefix(call, "create orders-0/"+baseName(0)+indexSuffix) {
+			return vfs.ErrDescriptors
+		}
+		return nil
+	})
+	s = openStore(t, alwaysOptions(hooks))
+	c.Fail(nil)
+	must(t, openLog(t, s, config).ready())
+	s.tryCheckpoint()
+	wantIntact(t, c, "first", severalBlocks, severalBlocks)
+}
+
+// The killed process has not acknowledged the batch, and the page cache loses it during the recovery.
+func TestTailThatAFlushOfTheRecoveryHasTornIsNoLoss(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, withoutWAL(alwaysOptions(c)))
+	appendBatch(t, openSynced(t, s, 1, defaultConfig())[0], batch(1, 0, severalBlocks))
+	killIdle(s)
+	c = c.AfterQuickRestart()
+	hooks := &hookFS{FS: c}
+	hooks.set(func(op, name string) {
+		if op == "sync" && name == firstSegment {
+			hooks.set(func(_, _ string) {})
+			c.FailFlush(vfs.FailedFlush{Loses: losesBlock(firstSegment, vfs.BlockSize), Evicts: true})
+		}
+	})
+	o := alwaysOptions(c)
+	o.FS = hooks
+	s = openStore(t, o)
+	if got := values(t, openLog(t, s, alwaysConfig()), 0); len(got) != 1 || s.MayHaveLostWrites() {
+		t.Errorf("got %d records and lost writes = %t, want 1 and no loss", len(got), s.MayHaveLostWrites())
+	}
+}
+
+func TestFailedSyncOfTheMetadataLeavesNoCleanMarker(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	stop(t, openStore(t, alwaysOptions(c)))
+	failCalls(c, "sync "+metadataLog.String(), syscall.ENOSPC)
+	o := alwaysOptions(c)
+	o.Topics = func(s *Store) ([]Topic, error) {
+		config := alwaysConfig()
+		config.Strict = true
+		l, err := s.Open(metadataLog, otherID, config)
+		must(t, err)
+		return nil, l.Wait(t.Context(), appendBatch(t, l, batch(1, 0, "change")).NextOffset)
+	}
+	if _, err := Open(o, nop, nil); !errors.Is(err, ErrSync) || vfs.Exists(c, "/data/"+cleanFile) {
+		t.Errorf("got %v and a marker = %t, want %v and none", err, vfs.Exists(c, "/data/"+cleanFile), ErrSync)
+	}
+}
+
 func TestLogWhoseSyncsKeepFailingGoesOfflineAlone(t *testing.T) {
 	const partitions = 4
 	for _, cause := range []error{errInjected, syscall.ENOSPC} {

@@ -115,6 +115,7 @@ func TestReplayThatMustRollWaitsForSpace(t *testing.T) {
 	config.SegmentBytes = int64(len(severalBlocks)) + 1000
 	s := openStore(t, alwaysOptions(c))
 	logs := openSynced(t, s, 1, config)
+	must(t, s.checkpoint())
 	commitAll(t, logs, severalBlocks)
 	commitAll(t, logs, severalBlocks)
 	killIdle(s)

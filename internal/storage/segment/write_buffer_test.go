@@ -207,6 +207,8 @@ func TestUnwritableFileTakesTheWALFromNoOtherLog(t *testing.T) {
 		commitAll(r.T, r.logs[:1], "acknowledged")
 		want := values(r, r.logs[0], 0)
 		failCalls(r.fs, "write orders-0/", errInjected)
+		r.s.bufferBudget.writeOld()
+		wantOfflineLogs(r.T, r.s, "after the write of the buffer", 1)
 		const commits = 1000 // they fill the WAL twice
 		own := 0
 		for range commits {

@@ -148,6 +148,7 @@ func TestUnwritableSegmentLeavesTheWALToOthers(t *testing.T) {
 			t.Errorf("got %v offline logs, want 1", got)
 		}
 		harness.Run(t, harness.Command("chattr", "-i", segment))
+		harness.Run(t, harness.Command("sync", segment)) // or the cut would bring the flag back
 		n.cutPower()
 		n.restartAndCheck(stuck, busy)
 		n.stopAndVerify()
