@@ -155,6 +155,17 @@ func TestStopOnAFullDiskSucceeds(t *testing.T) {
 	}
 }
 
+func TestStopFailsIfAFullDiskLeavesRecordsUnsynced(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, testOptions(c, "/data"))
+	appendBatch(t, openLog(t, s, defaultConfig()), batch(1, 0, "its file has no durable name"))
+	failCalls(c, "syncdir orders-0", vfs.ErrFull)
+	s.close()
+	if err := s.stop(); !errors.Is(err, vfs.ErrFull) {
+		t.Errorf("got %v, want %v", err, vfs.ErrFull)
+	}
+}
+
 func TestStartRemovesTheSecondSpareFile(t *testing.T) {
 	const name = "/data/wal/" + obsoleteSpareFile
 	c := vfs.NewCrash("/data")

@@ -119,7 +119,7 @@ func (s *Store) stop() error {
 	for _, l := range s.all() {
 		g.Go(func() error {
 			err := l.shutdown()
-			if errors.Is(err, vfs.ErrFull) {
+			if isSpaceError(err) {
 				full.Store(&err)
 				return nil
 			}
@@ -184,8 +184,7 @@ func (l *Log) recoveryFailed() bool {
 	return l.loadFailed.Load() != nil && !l.offsetsKnown.Load()
 }
 
-// shutdown syncs the log and takes it offline. If the error is vfs.ErrFull, the acknowledged batches are durable
-// all the same.
+// shutdown syncs the log and takes it offline.
 func (l *Log) shutdown() error {
 	l.mu.Lock()
 	was := l.failed.Load()
@@ -197,7 +196,9 @@ func (l *Log) shutdown() error {
 	err := l.sync(true)
 	if err == nil {
 		l.saveProducerTimes()
-		err = l.saveActive()
+		if err = l.saveActive(); lacksSpace(err) {
+			err = spaceError{err}
+		}
 	}
 	l.fail(errStopped)
 	for _, seg := range l.segments() {

@@ -361,7 +361,7 @@ func (r *recovery) segmentForCopy(starts bool) (*segment, error) {
 // has used the buffer. The caller holds syncMu, and the log serves no requests yet.
 func (l *Log) commitLoaded() error {
 	// Without space, reads find the indexes and the buffer in memory.
-	if err := l.syncLocked(true); err != nil && !errors.Is(err, vfs.ErrFull) {
+	if err := l.syncLocked(true); err != nil && !isSpaceError(err) {
 		l.loadFailed.Store(&failure{err})
 		return err
 	}
