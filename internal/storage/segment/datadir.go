@@ -159,7 +159,16 @@ func (l *Log) ensureDir(st *state) error {
 	if err := fsys.MkdirAll(l.dir()); err != nil {
 		return fmt.Errorf("create partition directory: %w", err)
 	}
-	if err := vfs.WriteUnsynced(fsys, path.Join(l.dir(), metadataFile), encodeMetadata(l.id)); err != nil {
+	// A replay gives a directory without an ID only the copies that begin at offset 0; see claimCopies.
+	write, hasBatches := vfs.WriteUnsynced, l.end.Load() > 0
+	if hasBatches {
+		write = vfs.WriteFile
+	}
+	err := write(fsys, path.Join(l.dir(), metadataFile), encodeMetadata(l.id))
+	if err == nil && hasBatches {
+		err = fsys.SyncDir(l.dir())
+	}
+	if err != nil {
 		return fmt.Errorf("write topic ID: %w", err)
 	}
 	st.dirExists, st.parentDirty, st.dirDirty = true, true, true

@@ -342,6 +342,19 @@ func TestDamagedWAL(t *testing.T) {
 	}
 }
 
+// A crash has taken the topic ID of a new log, but has left its first batch, of which the WAL has no copy.
+func TestLogThatHasLostItsIDKeepsLaterCopies(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, withoutWAL(alwaysOptions(c)))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "first")
+	killIdle(s)
+	edit(t, c, "/data/orders-0/"+metadataFile, func([]byte) []byte { return nil })
+	c = c.AfterKill().AfterPowerCut(0)
+	s = openStore(t, alwaysOptions(c))
+	commitAll(t, []*Log{openLog(t, s, alwaysConfig())}, "second")
+	wantIntact(t, c, "first", "second")
+}
+
 func TestCopiesBeyondALostBatchAreReported(t *testing.T) {
 	c := killedWithCopies(t).AfterPowerCut(0)
 	must(t, c.Remove("/data/"+checkpointFile))
