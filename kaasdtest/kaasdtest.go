@@ -34,7 +34,8 @@ type Broker struct {
 }
 
 // Start runs a broker until the test ends. By default it keeps its data in memory and listens on
-// free loopback ports. Its warnings go to the test's log.
+// free loopback ports. Its warnings go to the test's log. A broker that has stopped by itself, as after
+// a failed flush of its disk, fails the test.
 //
 // Each setting is KEY=VALUE, with a key from docs/reference/settings.md, such as
 // "quota.model=kafka". An unknown or invalid one fails the test. Start reads no environment
