@@ -231,7 +231,7 @@
 //	segment.mu, segment.idxMu             the open file and its reference count; the live index
 //	committer.mu, groupCommit.mu          in that order
 //
-// The other locks come last, and are never held during I/O: Store.mu, fileCache.mu, indexCache.mu, positionCache.mu,
+// The other locks come last: Store.mu, fileCache.mu, indexCache.mu, positionCache.mu,
 // remover.mu, writeCache.mu, flushWatch.mu, wal.Writer.mu, WaiterSet.mu, and writeBuffer.mu before bufferBudget.mu.
 // The backlog follows committer.mu, and precedes only the locks of Store.turns.
 // Two paths go against this order and use TryLock: fileCache locks a segment to
