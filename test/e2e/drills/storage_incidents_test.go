@@ -25,7 +25,7 @@ const (
 
 var storageIncidents = []incident{
 	{
-		name: "the disk fails, and nothing restarts the broker", place: singleNode,
+		name: "the disk fails and nothing restarts the broker", place: singleNode,
 		configure: func(d *drill) {
 			d.useVolume()
 			d.addFlags("--log-flush=interval", "--log-flush-interval-ms=5000") // so that the failure finds unsynced records
@@ -45,7 +45,7 @@ var storageIncidents = []incident{
 		may:      []string{"KaasdRecordsLost"},
 	},
 	{
-		name: "a flush fails, and a supervisor restarts the broker", place: singleNode,
+		name: "a flush fails and a supervisor restarts the broker", place: singleNode,
 		configure: func(d *drill) {
 			d.disk = slowdisk.Mount(d.t, "ext4")
 			d.disk.EnableCache()
