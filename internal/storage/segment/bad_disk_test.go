@@ -51,6 +51,16 @@ type modelLog struct {
 	expired int64          // retention may have deleted the offsets below it
 }
 
+// isExcusedHole reports whether the metadata log refuses to load because it lacks an excused record before a later one.
+func (m *modelLog) isExcusedHole(err error) bool {
+	for offset, excused := range m.excused {
+		if excused && errors.Is(err, errCorrupt) && strings.Contains(err.Error(), fmt.Sprintf(", offset %d: ", offset)) {
+			return true
+		}
+	}
+	return false
+}
+
 // badDisk runs a store on a disk that fails, several times, and checks each start:
 //
 //   - The store opens, and so do its internal logs.
@@ -66,7 +76,7 @@ type badDisk struct {
 	counts *historyCounts
 	logs   []*modelLog
 	serial int
-	full   bool // another program has filled the disk before the last start
+	full   bool // another program has filled the disk before the last start, or the metadata has since needed the spare file
 
 	keptFiles bool // a log has gone offline
 
@@ -79,7 +89,9 @@ type badDisk struct {
 	unnoted   bool // the process has died before it could note a failed flush, so a torn tail looks like damage
 	overtaken bool // a sync has overtaken a failed flush, so the store may report a loss
 	cutShort  bool // the process has then died, or its disk has failed again, before it could note that
-	noSpare   bool // the space has vanished after a recovery had freed the spare file
+	noSpare   bool // the space has vanished after a recovery or the metadata had freed the spare file
+
+	lacksHeader bool // a file of the WAL has lost its first block, and its first group may be torn
 }
 
 // historyCounts sums up the histories of a test.
@@ -128,9 +140,16 @@ func (d *badDisk) openStore() (*Store, error) {
 // failFlush lets one of the next syncs fail, and lose a quarter of the unsynced blocks.
 func (d *badDisk) failFlush(within int) {
 	rng := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
-	d.syncs.failFlush(vfs.FailedFlush{
-		Skip: rng.IntN(within), Evicts: rng.IntN(2) == 0, Loses: func(vfs.Block) bool { return rng.IntN(4) == 0 },
-	})
+	skip, evicts, starting := rng.IntN(within), rng.IntN(2) == 0, d.syncs.store.Load() == nil
+	loses := func(b vfs.Block) bool {
+		lost := rng.IntN(4) == 0
+		// The start has already read that group, which was never synced, and cannot tell its loss from damage.
+		if lost && evicts && starting && strings.HasSuffix(b.Name, ".wal") {
+			d.unnoted = true
+		}
+		return lost
+	}
+	d.syncs.failFlush(vfs.FailedFlush{Skip: skip, Evicts: evicts, Loses: loses})
 	d.syncs.delay = []time.Duration{0, time.Microsecond, 3 * time.Second}[rng.IntN(3)]
 }
 
@@ -200,7 +219,7 @@ func (d *badDisk) work(s *Store) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan error)
 	go func() { stopped <- s.Run(ctx) }()
-	ending := d.rng.IntN(4)
+	ending, startCalls := d.rng.IntN(4), len(d.fs.Calls())
 	if d.happens(failedFlush) {
 		d.failFlush(20)
 	}
@@ -243,6 +262,7 @@ func (d *badDisk) work(s *Store) {
 	d.hadOvertaking = d.hadOvertaking || overtaken
 	d.overtaken = d.overtaken || overtaken || s.flushes.overtaken.Load() // it cannot know when during its call the flush failed
 	d.cutShort = ending > 0
+	d.full = d.full || slices.Contains(d.fs.Calls()[startCalls:], "remove wal/"+spareFile)
 	p, _ := decodeProperties(d.readFile("/data/" + propertiesFile))
 	d.unnoted = failed && p.bootID != ""
 }
@@ -327,6 +347,7 @@ func (d *badDisk) breakBlock(before *vfs.Crash) {
 	}
 	b := blocks[d.rng.IntN(len(blocks))]
 	durable, _ := vfs.SalvageFile(before.AfterPowerCut(0), b.Name, 1<<30)
+	hasGroup := len(durable) > vfs.BlockSize
 	durable = durable[min(b.Pos, int64(len(durable))):min(b.Pos+vfs.BlockSize, int64(len(durable)))]
 	if !d.fs.MakeUnreadable(b) {
 		return
@@ -336,6 +357,8 @@ func (d *badDisk) breakBlock(before *vfs.Crash) {
 		d.wantMarkRestored()
 	} else if strings.HasSuffix(b.Name, ".wal") {
 		isCopy := b.Pos > 0 && !isZeros(durable)
+		failed, _ := d.syncs.state()
+		d.lacksHeader = d.lacksHeader || b.Pos == 0 && (failed || !hasGroup)
 		d.destroyed = d.destroyed || isCopy
 		d.lastGroup = d.lastGroup || isCopy && d.isInLastGroup(before.AfterPowerCut(0), b)
 	} else if strings.HasSuffix(b.Name, logSuffix) {
@@ -432,6 +455,10 @@ func (d *badDisk) check(s *Store) bool {
 		l := d.open(s, m)
 		if _, err := l.Epochs(); err != nil {
 			offline++
+			if m.isExcusedHole(err) {
+				d.excusedRecords++
+				return false
+			}
 			if !d.asksForRestore(err) && (!d.noSpare || !errors.Is(err, vfs.ErrFull)) {
 				t.Fatalf("%v is offline: %v", m.tp, err)
 			}
@@ -463,13 +490,13 @@ func (d *badDisk) check(s *Store) bool {
 		t.Fatalf("%d acknowledged records are lost without a report", missing)
 	case excused > 0 && !reported && !d.cutShort:
 		t.Fatalf("%d records whose sync has overtaken a failed flush are lost without a report", excused)
-	case reported && !d.destroyed && !d.unnoted && !d.overtaken:
+	case reported && !d.destroyed && !d.unnoted && !d.overtaken && !d.lacksHeader:
 		t.Fatalf("got the losses %+v, although nothing is lost", lossesOf(s))
 	}
 	d.excusedRecords += int64(excused)
 	if offline == 0 && !d.destroyed {
 		must(t, s.AcknowledgeLostWrites())
-		d.unnoted, d.overtaken = false, false
+		d.unnoted, d.overtaken, d.lacksHeader = false, false, false
 	}
 	return !d.destroyed
 }

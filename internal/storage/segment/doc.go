@@ -50,7 +50,7 @@
 // it to notice missing directories, segments and batches. A topic's log that has lost its
 // synced end gets a batch without records in its place, so that no offset is used twice.
 // A hole above the recovery point ends the log. For a log that the checkpoint lacks, the
-// newest producer snapshot stands in for the recovery point.
+// newest producer snapshot stands in for the recovery point, but all batches are rewritten.
 //
 // # Durability
 //

@@ -206,6 +206,24 @@ func TestSyncThatHasOvertakenAFailureIsReported(t *testing.T) {
 	})
 }
 
+// The overtaking sync writes a producer snapshot, and no checkpoint has the log.
+func TestRecoveryRewritesASealedSegmentWhoseSyncHasOvertakenAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		config := alwaysConfig()
+		config.SegmentBytes = int64(len(severalBlocks)) + 100
+		s := openStore(t, alwaysOptions(c))
+		l := openLog(t, s, config)
+		for range 2 {
+			commitAll(t, []*Log{l}, severalBlocks)
+		}
+		failLate(c, s, losesBlock(firstSegment, vfs.BlockSize), false)
+		must(t, l.sync(false))
+		time.Sleep(2 * time.Second)
+		wantIntact(t, afterAStart(t, c), severalBlocks, severalBlocks)
+	})
+}
+
 func TestNoCommitWaitsForTheSyncOfAnotherFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hooks := &hookFS{FS: vfs.NewCrash("/data")}

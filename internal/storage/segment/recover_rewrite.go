@@ -34,7 +34,9 @@ func (r *recovery) needsRewrite(seg *segment, b record.Batch) bool {
 	}
 	// skipLostOffsets writes the only new batch below the recovery point.
 	placeholder := seg == r.list[len(r.list)-1] && seg.size.Load() == record.HeaderSize
-	return placeholder || b.NextOffset() > r.syncedOffset()
+	// A producer snapshot proves nothing here, because the sync before it may have overtaken a failed flush.
+	m := r.l.checkpointed
+	return placeholder || m == nil || b.NextOffset() > m.recoveryPoint
 }
 
 // rewriteSegment puts seg on the disk from pos on. Its scanner w then reads those bytes anew, because

@@ -21,6 +21,9 @@ var errUnrecoverable = kafka.Errorf(kafka.KafkaStorageError, "the metadata log i
 //
 // It precedes the release of the WAL, which thus keeps its copies of such a log.
 func (s *Store) checkFiles() {
+	if s.flushes.err() != nil { // the disk is to blame
+		return
+	}
 	moved := s.lock.Check()
 	for _, l := range s.all() {
 		l.checkFiles(moved)
