@@ -1,11 +1,11 @@
 package integration
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -149,7 +149,7 @@ func TestAlterAfterFsyncFailure(t *testing.T) {
 	admin.alter("a", set(kafka.ProducerByteRate, 100))
 	disk.Fail(func(call string) error {
 		if strings.HasPrefix(call, "sync") && strings.Contains(call, "metadata") {
-			return errors.New("injected fsync failure")
+			return syscall.ENOSPC // after an I/O error, the broker would stop
 		}
 		return nil
 	})
