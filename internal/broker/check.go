@@ -35,6 +35,9 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
 	if err == nil {
 		b.checkStorageLimits()
+		if text := b.defaultModelWarning(); text != "" {
+			log.Warn(text)
+		}
 		b.warnAboutUnknownUsers(b.credentials.Snapshot())
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -203,4 +204,20 @@ func FuzzInitialTopic(f *testing.F) {
 			t.Errorf("%q: got the invalid topic %+v", text, topic)
 		}
 	})
+}
+
+func TestClusterDefaultsToKafkaModel(t *testing.T) {
+	cluster := []string{"--cluster-etcd-endpoints=http://localhost:1", "--cluster-s3-endpoint=http://localhost:2", "--cluster-s3-bucket=records",
+		"--cluster-s3-auth=role"}
+	for want, lines := range map[string][]string{
+		KafkaModel: append(slices.Clone(cluster), "--quota-scope=cluster"),
+		UserModel:  append(slices.Clone(cluster), "--quota-model=user"),
+	} {
+		if got := mustLoad(t, lines...).Quota.Model; got != want {
+			t.Errorf("%q: got the model %s, want %s", lines, got, want)
+		}
+	}
+	if got := mustLoad(t, "--cluster-etcd-endpoints=").Quota.Model; got != UserModel {
+		t.Errorf("a single node: got the model %s, want %s", got, UserModel)
+	}
 }
