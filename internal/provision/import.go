@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/kv"
+	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/segment"
@@ -39,6 +40,11 @@ func Import(ctx context.Context, dir *segment.Stopped, o Options) (Result, error
 	}
 	if err := dir.CheckUnchanged(); err != nil {
 		return Result{}, err
+	}
+	for name, content := range o.Objects {
+		if err := object.Write(ctx, o.Bucket, name, content); err != nil {
+			return Result{}, fmt.Errorf("upload %s: %w", name, err)
+		}
 	}
 	return im.result(size), im.finish(ctx)
 }

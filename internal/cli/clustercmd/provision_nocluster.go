@@ -12,5 +12,5 @@ import (
 
 var errNoCluster = errors.New("this binary was built with the nocluster tag (use a standard build)")
 
-func importCluster(*app.App, *cobra.Command, []string) error  { return errNoCluster }
+func importCluster(*app.App, *cobra.Command, bool) error      { return errNoCluster }
 func recoverCluster(*app.App, *cobra.Command, []string) error { return errNoCluster }

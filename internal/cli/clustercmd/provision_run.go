@@ -4,7 +4,6 @@ package clustercmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -22,41 +21,7 @@ import (
 	"kaasd/internal/provision"
 	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/remote"
-	"kaasd/internal/storage/segment"
-	"kaasd/internal/storage/vfs"
 )
-
-func importCluster(a *app.App, c *cobra.Command, _ []string) error {
-	cfg, err := loadClusterConfig(a, c)
-	if err != nil {
-		return err
-	}
-	dir, err := segment.OpenStopped(vfs.OS(), cfg.DataDir)
-	if _, locked := errors.AsType[*vfs.LockedError](err); locked {
-		return fmt.Errorf("%w (stop the broker first)", err)
-	} else if err != nil {
-		return exit.Wrap(exit.Input, err)
-	}
-	defer dir.Close()
-	o, err := connectStores(a, c.Context(), cfg)
-	if err != nil {
-		return err
-	}
-	defer o.KV.Close()
-	progress := a.NewProgress()
-	o.Progress = func(state provision.Progress) { showProvisioning(progress, state) }
-	result, err := provision.Import(retry.Background(c.Context()), dir, o)
-	progress.Clear()
-	if err != nil {
-		return err
-	}
-	if a.WantsJSON() {
-		return a.PrintJSON(result)
-	}
-	printProvisioned(a, "imported", result)
-	a.Note("start each broker with an empty data.dir; %s is unchanged", cfg.DataDir)
-	return nil
-}
 
 func recoverCluster(a *app.App, c *cobra.Command, _ []string) error {
 	cfg, err := loadClusterConfig(a, c)

@@ -5,6 +5,8 @@ package cluster
 import (
 	"encoding/json"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,4 +66,30 @@ func TestImportAndRecoverPrintJSON(t *testing.T) {
 	}
 	wantJSON("import", "--data-dir="+single.DataDir, "bytes cluster_id partitions topics")
 	wantJSON("recover", "--cluster-etcd-endpoints="+harness.RunEtcd(t, 1).Endpoints()[0], "bytes cluster_id metadata_time partitions topics warnings")
+}
+
+func TestImportKeepsTheMeaningOfQuotas(t *testing.T) {
+	t.Parallel()
+	s := &scenario{t: t, Cluster: harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--quota-scope=cluster")}
+	policy := filepath.Join(t.TempDir(), "policy.yaml")
+	s.must(os.WriteFile(policy, []byte("version: 1\nquotas:\n  - {user: alice, produce: 300KiB, burst: 5s}\n"), 0o600))
+	single := harness.RunSingleNode(t, "--quota-policy-file="+policy)
+	harness.CreateTopic(t, []string{single.Address}, "events", 1, nil)
+	wantImport := func(flags string, code int, pattern string) {
+		t.Helper()
+		args := []string{"cluster", "import", "--data-dir", single.DataDir, "--quota-policy-file", policy, "--http-listen", single.HTTP}
+		cmd := harness.Command(s.Binary, slices.Concat(args, s.StoreFlags(), strings.Fields(flags))...)
+		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !regexp.MustCompile("(?s)"+pattern).Match(out) {
+			t.Fatalf("%s: got %q and error %v, want exit code %d and %q", flags, out, err, code, pattern)
+		}
+	}
+	const refusal = `quota.scope must be set.*user alice has 300 KiB/s.*three allow 900 KiB/s`
+	wantImport("--dry-run", 2, refusal)
+	wantImport("--dry-run --quota-scope=cluster", 0, `multiply these by the number of brokers: user alice \(5s\).*stop drops the quotas.*would import .*1 topic`)
+	wantImport("--dry-run --quota-scope=cluster --cluster-s3-bucket=missing", 1, "missing")
+	s.must(single.Stop())
+	wantImport("", 2, refusal)
+	wantImport("--quota-scope=broker --dry-run", 0, `^note: cannot ask the node[^\n]*\nwould import`)
+	wantImport("--quota-scope=cluster", 0, "imported cluster")
+	s.must(s.Grow(1))
 }

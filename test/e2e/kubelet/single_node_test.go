@@ -108,7 +108,7 @@ func (s *site) importIntoCluster() {
 		new client $signed -addext extendedKeyUsage=clientAuth
 		kubectl -n kafka create secret generic etcd-ca --from-file ca.crt
 		for name in member client; do kubectl -n kafka create secret tls etcd-$name --cert $name.crt --key $name.key; done`)
-	s.writeValues(s.clusterValues(), s.block(chartGuide, "memberSecret:"))
+	s.writeValues(s.clusterValues(), s.block(chartGuide, "memberSecret:"), "config: {quota.scope: cluster}")
 	const service = "kubectl -n kafka get service kaasd -o 'jsonpath={.metadata.uid}'"
 	before := s.Run(service)
 

@@ -65,13 +65,14 @@ func (c *cluster) testBundledEtcd(t *testing.T) {
 	long := strings.Repeat("a", 42)
 	fails(long+`-kaasd" may have at most 47`, "template", long, chart, "--values", values)
 	for value, want := range map[string]string{
-		"cluster.etcd.endpoints={https://a.example}":            "only one of cluster.etcd.bundled and cluster.etcd.endpoints",
-		"cluster.enabled=false":                                 "require cluster.enabled",
-		"cluster.etcd.clientSecret=client":                      "all or none",
-		"cluster.etcd.user=kaasd,cluster.etcd.passwordSecret=a": "uses certificates",
-		"cluster.job.command=recover":                           "requires cluster.stopped=true",
-		"cluster.job.command=import,cluster.replicas=0":         "requires cluster.job.claim",
-		"fullnameOverride=" + strings.Repeat("a", 48):           "47 characters",
+		"cluster.etcd.endpoints={https://a.example}":                        "only one of cluster.etcd.bundled and cluster.etcd.endpoints",
+		"cluster.enabled=false":                                             "require cluster.enabled",
+		"cluster.etcd.clientSecret=client":                                  "all or none",
+		"cluster.etcd.user=kaasd,cluster.etcd.passwordSecret=a":             "uses certificates",
+		"cluster.job.command=recover":                                       "requires cluster.stopped=true",
+		"cluster.job.command=import,cluster.replicas=0":                     "requires cluster.job.claim",
+		"cluster.job.command=import,cluster.job.claim=a,cluster.replicas=0": "requires quota.scope",
+		"fullnameOverride=" + strings.Repeat("a", 48):                       "47 characters",
 	} {
 		fails(want, "template", chart, "--values", values, "--set", value)
 	}

@@ -3,6 +3,7 @@
 #
 # First add the "cluster" values to values.yaml in the current directory, together with any that you have
 # passed with --set. With TLS, add the brokers' names to the certificate.
+# Set quota.scope in "config": cluster keeps each byte rate as it is, and broker allows it on each broker.
 #
 # The users keep their client files. The claim data-kaasd-0 stays until you delete it.
 # Delete the CronJob kaasd-backup too, if you have one.

@@ -80,6 +80,8 @@ serviceAccountName: {{ quote . }}
     {{- fail "cluster.job.command requires cluster.stopped=true (empty it to start the brokers)" -}}
   {{- else if and (eq (toString .command) "import") (not .claim) -}}
     {{- fail "cluster.job.command=import requires cluster.job.claim, the single node's PersistentVolumeClaim" -}}
+  {{- else if and (eq (toString .command) "import") (not (get ($.Values.config | default dict) "quota.scope")) -}}
+    {{- fail "an import requires quota.scope in config: with cluster, a quota of 1 MiB/s stays 1 MiB/s in all; with broker, three brokers allow 3 MiB/s" -}}
   {{- end -}}
 {{- end -}}
 {{- $annotated := (.Values.serviceAccount).annotations -}}
