@@ -18,7 +18,6 @@ import (
 	"kaasd/internal/input/watch"
 	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/kv/etcd"
-	"kaasd/internal/storage/object"
 	"kaasd/internal/storage/object/retry"
 	"kaasd/internal/storage/object/s3"
 )
@@ -32,7 +31,7 @@ const (
 
 // Connect connects to etcd and the bucket and checks that both can be read. It writes
 // nothing. The bucket retries failed requests. The caller closes the kv.Store.
-func Connect(ctx context.Context, c config.Cluster, log *zap.Logger, reg prometheus.Registerer) (kv.Store, object.Bucket, error) {
+func Connect(ctx context.Context, c config.Cluster, log *zap.Logger, reg prometheus.Registerer) (kv.Store, *retry.Bucket, error) {
 	if c.KV != nil {
 		return c.KV, retry.Wrap(c.Bucket, reg), nil
 	}

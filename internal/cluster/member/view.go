@@ -51,7 +51,7 @@ func (v *view) ledBy(leader kafka.BrokerID, epoch int32) cluster.Assignment {
 // release cannot read.
 func (m *Member) follow(ctx context.Context) error {
 	for {
-		err := registry.Follow(ctx, m.opts.KV, func(state *registry.State) {
+		err := registry.Follow(ctx, m.opts.KV, m.State().Down, func(state *registry.State) {
 			m.view.Store(newView(state))
 			m.notify()
 		})

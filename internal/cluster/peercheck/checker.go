@@ -13,6 +13,7 @@ package peercheck
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -73,9 +74,31 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) *Checker {
 	c := &Checker{opts: o, subjects: slices.Concat(builtinSubjects, o.Subjects), log: log}
 	c.own.Store(newReport(o.Access, nil))
 	c.differences.Store(new([]Difference))
-	ping.Handle(o.Peers, func(context.Context, struct{}) (report, error) { return *c.own.Load(), nil })
+	ping.Handle(o.Peers, func(context.Context, struct{}) (report, error) { return c.currentReport(), nil })
 	registerMetrics(reg, c)
 	return c
+}
+
+func (c *Checker) currentReport() report {
+	r := *c.own.Load()
+	r.Values = maps.Clone(r.Values)
+	for _, s := range c.opts.Subjects {
+		if s.Live {
+			r.Values[s.Name] = s.Value()
+		}
+	}
+	return r
+}
+
+// Lacking asks some brokers now, and returns those that do not confirm this broker's value of a Live subject.
+func (c *Checker) Lacking(ctx context.Context, subject string, brokers []*registry.Broker) (ids []kafka.BrokerID) {
+	own := c.currentReport().Values[subject]
+	for i, r := range c.collect(ctx, brokers) {
+		if r.values(brokers[i])[subject] != own {
+			ids = append(ids, brokers[i].ID)
+		}
+	}
+	return ids
 }
 
 // Differences returns the differences that have lasted for at least two rounds. The

@@ -124,3 +124,22 @@ func TestConcealDependsOnKeyAndValue(t *testing.T) {
 		t.Error("want equal results for equal inputs only")
 	}
 }
+
+func TestLackingNeedsNoRound(t *testing.T) {
+	f := newFixture(t)
+	for _, c := range f.checkers {
+		c.opts.Subjects[0].Live = true
+	}
+	want := func(ids ...kafka.BrokerID) {
+		t.Helper()
+		if diff := cmp.Diff(ids, f.checkers[0].Lacking(t.Context(), "file", f.brokers[1:])); diff != "" {
+			t.Errorf("lacking brokers (-want +got):\n%s", diff)
+		}
+	}
+	f.values = []string{"b", "a", "b"}
+	want(1)
+	f.values[1] = "b"
+	want()
+	ping.Handle(f.nodes[2], func(context.Context, struct{}) (report, error) { return report{}, errors.New("down") })
+	want(2)
+}

@@ -24,6 +24,8 @@ type Subject struct {
 	// Value returns this broker's value, once per round. A broker with an empty value, or
 	// without the subject, is not compared.
 	Value func() string
+	// Live makes a broker respond with its current Value, which must be cheap, instead of that of its last round.
+	Live bool
 	// Differing replaces Value for a subject that is known without calls. It returns the
 	// brokers that have another value, which need not be running.
 	Differing func() []kafka.BrokerID

@@ -25,6 +25,8 @@ type State struct {
 	Owners   map[cluster.LogID]*Owner
 	// Leaderless has the time at which this process first saw each of Owners without a leader.
 	Leaderless map[cluster.LogID]time.Time
+	// Down has the time at which this process saw each broker go that was not leaving, until it returns.
+	Down       map[kafka.BrokerID]time.Time
 	Challenges []Challenge
 }
 
@@ -104,7 +106,10 @@ func readState(ctx context.Context, store kv.Store, prefix string) (*State, erro
 	if err != nil {
 		return nil, fmt.Errorf("list brokers and owners: %w", err)
 	}
-	s := &State{Revision: revision, Owners: make(map[cluster.LogID]*Owner, len(entries)), Leaderless: map[cluster.LogID]time.Time{}}
+	s := &State{
+		Revision: revision, Owners: make(map[cluster.LogID]*Owner, len(entries)),
+		Leaderless: map[cluster.LogID]time.Time{}, Down: map[kafka.BrokerID]time.Time{},
+	}
 	for _, e := range entries {
 		if err := s.apply(kv.Event{Entry: e}); err != nil {
 			return nil, err
@@ -114,11 +119,17 @@ func readState(ctx context.Context, store kv.Store, prefix string) (*State, erro
 }
 
 // Follow passes the current state and then each new one to publish. It returns an
-// error when the watch breaks or ctx is canceled.
-func Follow(ctx context.Context, store kv.Store, publish func(*State)) error {
+// error when the watch breaks or ctx is canceled. down continues the State.Down of an earlier call.
+// A broker that went in between is not added, because it may have been stopped on purpose.
+func Follow(ctx context.Context, store kv.Store, down map[kafka.BrokerID]time.Time, publish func(*State)) error {
 	s, err := ReadState(ctx, store)
 	if err != nil {
 		return err
+	}
+	for id, since := range down {
+		if s.Broker(id) == nil {
+			s.Down[id] = since
+		}
 	}
 	publish(s)
 	for events, err := range store.Watch(ctx, statePrefix, s.Revision) {
@@ -127,7 +138,7 @@ func Follow(ctx context.Context, store kv.Store, publish func(*State)) error {
 		}
 		s = &State{
 			Revision: s.Revision, Brokers: slices.Clone(s.Brokers), Challenges: slices.Clone(s.Challenges),
-			Owners: maps.Clone(s.Owners), Leaderless: maps.Clone(s.Leaderless),
+			Owners: maps.Clone(s.Owners), Leaderless: maps.Clone(s.Leaderless), Down: maps.Clone(s.Down),
 		}
 		for _, e := range events {
 			if err := s.apply(e); err != nil {
@@ -160,7 +171,12 @@ func (s *State) apply(e kv.Event) (err error) {
 }
 
 func (s *State) applyBroker(e kv.Event) error {
-	s.Brokers = slices.DeleteFunc(s.Brokers, func(b *Broker) bool { return b.key() == e.Key })
+	if i := slices.IndexFunc(s.Brokers, func(b *Broker) bool { return b.key() == e.Key }); i >= 0 {
+		if old := s.Brokers[i]; e.Deleted && !old.Leaving {
+			s.Down[old.ID] = time.Now()
+		}
+		s.Brokers = slices.Delete(s.Brokers, i, i+1)
+	}
 	if e.Deleted {
 		return nil
 	}
@@ -168,6 +184,7 @@ func (s *State) applyBroker(e kv.Event) error {
 	if err != nil {
 		return err
 	}
+	delete(s.Down, b.ID)
 	i, _ := s.search(b.ID)
 	s.Brokers = slices.Insert(s.Brokers, i, b)
 	return nil

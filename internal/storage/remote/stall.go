@@ -76,3 +76,14 @@ func (s *Store) Stalled() error {
 	}
 	return nil
 }
+
+// StalledFor returns how long commits have been stalled, or 0, and whether they wait for etcd or for an upload.
+func (s *Store) StalledFor() (waited time.Duration, forEtcd bool) {
+	if s.Stalled() == nil {
+		return 0, false
+	}
+	w := s.session.Load().writer
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.waitingFor(time.Now()), len(w.sealed) > 0 && w.sealed[0].stored
+}

@@ -36,6 +36,9 @@ func TestStalledCommitsRejectAppends(t *testing.T) {
 					equal(c, "append", appendCode(l), kafka.NotEnoughReplicas)
 					equal(c, "append to another log", appendCode(other), kafka.NotEnoughReplicas)
 					equal(c, "state", kafka.CodeOf(n.Stalled()), kafka.NotEnoughReplicas)
+					waited, forEtcd := n.StalledFor()
+					equal(c, "seconds of the stall", waited.Truncate(minStall), minStall)
+					equal(c, "waits for etcd", forEtcd, name == "etcd fails")
 					equal(c, "values during the outage", c.values(l), want)
 
 					time.Sleep(time.Minute)

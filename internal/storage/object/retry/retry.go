@@ -53,21 +53,25 @@ func OnThrottled(ctx context.Context, notify func()) context.Context {
 type Bucket struct {
 	store                  object.Bucket
 	put, get, list, delete operation
+	activity               activity
 }
 
 var _ object.Bucket = (*Bucket)(nil)
 
 // operation is the state that the calls of one method share.
 type operation struct {
-	retries prometheus.Counter
-	pacer   *pacer
-	latency latency // of reads
+	retries  prometheus.Counter
+	pacer    *pacer
+	latency  latency   // of reads
+	activity *activity // of the Bucket
 }
 
 // Wrap returns store with retries. Listings resume only if it is an object.Pager.
 func Wrap(store object.Bucket, reg prometheus.Registerer) *Bucket {
 	b, m := &Bucket{store: store}, newMetrics(reg)
+	b.activity.puts = [2]period{{start: time.Now()}, {start: time.Now()}}
 	for name, op := range map[string]*operation{"put": &b.put, "get": &b.get, "list": &b.list, "delete": &b.delete} {
+		op.activity = &b.activity
 		op.retries = m.retries.WithLabelValues(name)
 		op.pacer = newPacer(m.paced.WithLabelValues(name))
 	}
@@ -76,7 +80,11 @@ func Wrap(store object.Bucket, reg prometheus.Registerer) *Bucket {
 
 // Put implements object.Bucket.
 func (b *Bucket) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
-	return b.put.newCall(ctx).run(func() error { return b.store.Put(ctx, name, content, size) })
+	err := b.put.newCall(ctx).run(func() error { return b.store.Put(ctx, name, content, size) })
+	if err == nil {
+		b.activity.addPuts(1)
+	}
+	return err
 }
 
 // Delete implements object.Bucket.
@@ -147,12 +155,12 @@ func (c *call) run(attempt func() error) error {
 
 func (c *call) try(attempt func() error) error {
 	if !c.background {
-		return attempt()
+		return c.activity.observe(attempt)
 	}
 	if err := c.pacer.wait(c.ctx); err != nil {
 		return err
 	}
-	err := attempt()
+	err := c.activity.observe(attempt)
 	c.pacer.record(errors.Is(err, object.ErrUnavailable))
 	return err
 }
