@@ -66,7 +66,7 @@ func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteratio
 }
 
 // alter is Alter if tenantOf is nil, and otherwise AlterAsAdmin.
-func (e *Enforcer) alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error)) []Result {
+func (e *Enforcer) alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (StoredTenant, error)) []Result {
 	changes := e.validate(ctx, entries, tenantOf != nil)
 	e.checkExpiring(ctx, changes)
 	changes = e.commitChanges(ctx, now, changes, validateOnly, tenantOf)
@@ -140,7 +140,7 @@ func (e *Enforcer) checkNames(c *change) {
 // commitChanges plans validated changes, commits them unless validateOnly is set, and
 // returns their outcomes.
 func (e *Enforcer) commitChanges(
-	ctx context.Context, now time.Time, validated []change, validateOnly bool, tenantOf func() (Tenant, error),
+	ctx context.Context, now time.Time, validated []change, validateOnly bool, tenantOf func() (StoredTenant, error),
 ) []change {
 	changes, planned := validated, false
 	isStored := e.model.Durable || e.concernsExpiring(validated)
@@ -162,7 +162,7 @@ func (e *Enforcer) commitChanges(
 // plan merges each valid change onto its stored override, rejects those that
 // exceed a limit, and returns the settings to commit. A change that touches no
 // value yields no setting, so it does not turn base quotas into an override.
-func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entity) Setting, tenantOf func() (Tenant, error)) []Setting {
+func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entity) Setting, tenantOf func() (StoredTenant, error)) []Setting {
 	e.mu.RLock()
 	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()

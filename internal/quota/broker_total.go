@@ -45,15 +45,15 @@ type brokerTotal struct {
 	claims []fairshare.Claim
 }
 
-// tenant is a pool, or a user in no pool.
-type tenant struct {
+// tenantShares is what a pool, or a user in no pool, gets of the broker total.
+type tenantShares struct {
 	weight      float64
 	connections int
 	shares      [model.Directions]share
 }
 
-func (s *sharedState) newTenant(weight float64, now int64) *tenant {
-	t := &tenant{weight: weight}
+func (s *sharedState) newTenant(weight float64, now int64) *tenantShares {
+	t := &tenantShares{weight: weight}
 	for k, l := range newSharedLimits(s.meters, report.ScopeBroker, "", now) {
 		l.total = &s.totals[k]
 		t.shares[k] = share{sharedLimit: l, tenant: t}
@@ -63,14 +63,14 @@ func (s *sharedState) newTenant(weight float64, now int64) *tenant {
 }
 
 // tenantOf returns nil for a user who is in no pool and has no tenant yet.
-func (s *sharedState) tenantOf(user string, p *pool) *tenant {
+func (s *sharedState) tenantOf(user string, p *pool) *tenantShares {
 	if p != nil {
 		return p.tenant
 	}
 	return s.users[user]
 }
 
-func (s *sharedState) tenants(yield func(*tenant) bool) {
+func (s *sharedState) tenants(yield func(*tenantShares) bool) {
 	for _, p := range s.pools {
 		if !yield(p.tenant) {
 			return

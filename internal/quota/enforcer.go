@@ -86,7 +86,7 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 	e.shared = sharedState{
 		clock: e.clock, meters: &e.meters, idle: o.Idle, policyChanged: make(chan struct{}, 1),
 		clients: usage.NewTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
-		policy:  &policy.Policy{}, users: map[string]*tenant{},
+		policy:  &policy.Policy{}, users: map[string]*tenantShares{},
 	}
 	e.shared.clients.OnEvict = leavePool
 	e.observer.limits = map[observedKey]*observedLimit{}

@@ -215,8 +215,8 @@ func TestAddressQuotaExpires(t *testing.T) {
 
 func TestAdminCannotOutlastOrLiftWhatItCouldNotChange(t *testing.T) {
 	e, hour := newKafka(), lifetime(time.Hour)
-	shop := func() (Tenant, error) {
-		return Tenant{Name: "shop", IsMember: func(user string) bool { return user == "a" }}, nil
+	shop := func() (StoredTenant, error) {
+		return StoredTenant{Name: "shop", IsMember: func(user string) bool { return user == "a" }}, nil
 	}
 	operator := func(entity string, ops ...model.Op) {
 		t.Helper()

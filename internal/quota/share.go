@@ -21,7 +21,7 @@ const (
 // of the last rebalance, and guarded by sharedState.mu.
 type share struct {
 	*sharedLimit
-	tenant *tenant
+	tenant *tenantShares
 
 	active         bool
 	balance, burst float64 // bytes

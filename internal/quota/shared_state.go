@@ -31,7 +31,7 @@ type sharedState struct {
 	topics    []topicRule
 	index     [model.Directions]*topicIndex // nil if no topic rule limits the direction
 	totals    [model.Directions]brokerTotal
-	users     map[string]*tenant // users in no pool; only with a broker total
+	users     map[string]*tenantShares // users in no pool; only with a broker total
 
 	tenantClients map[*clientRecord]string // the tenant of each open TenantClient
 }
@@ -41,7 +41,7 @@ type pool struct {
 	policy.Pool
 	limits   sharedLimits
 	request  *sharedLimit
-	tenant   *tenant
+	tenant   *tenantShares
 	rejected int64                      // connections
 	clients  map[*clientRecord]struct{} // see setMembership
 
@@ -61,7 +61,7 @@ type membership struct {
 
 // binding lists the shared limits that a client is charged to. It is immutable.
 type binding struct {
-	tenant *tenant
+	tenant *tenantShares
 	limits [sharedKinds][]*sharedLimit // of its pool and its share
 	topics [model.Directions]*topicIndex
 }

@@ -80,7 +80,7 @@ func (s *sharedState) busiestTenants(now int64) []report.TenantStatus {
 	busiest := series.NewTop(maxListedTenants, func(a, b report.TenantStatus) int {
 		return cmp.Or(cmp.Compare(b.Produce.Rate+b.Fetch.Rate, a.Produce.Rate+a.Fetch.Rate), cmp.Compare(a.User, b.User), cmp.Compare(a.Pool, b.Pool))
 	})
-	add := func(pool, user string, t *tenant) {
+	add := func(pool, user string, t *tenantShares) {
 		produce, fetch := &t.shares[model.Produce], &t.shares[model.Fetch]
 		busiest.Add(report.TenantStatus{
 			Pool: pool, User: user, Weight: t.weight,

@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/quota/policy"
 )
 
-// Tenant is the stored tenant whose admin changes quotas.
-type Tenant struct {
+// StoredTenant is the stored tenant whose admin changes quotas.
+type StoredTenant struct {
 	Name     string
 	IsMember func(user string) bool
 }
@@ -23,7 +23,7 @@ type Tenant struct {
 // tenantOf returns the caller's tenant, or why the caller is not its admin. It is called inside
 // each attempt to commit, so that a change of the tenant cannot come between check and commit.
 func (e *Enforcer) AlterAsAdmin(
-	ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error),
+	ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (StoredTenant, error),
 ) []Result {
 	return e.alter(ctx, now, entries, validateOnly, tenantOf)
 }
@@ -35,13 +35,13 @@ var errNotMember = kafka.Errorf(kafka.ClusterAuthorizationFailed,
 // stands for the operator, and allows everything.
 type adminPlan struct {
 	enforcer *Enforcer
-	tenant   Tenant
+	tenant   StoredTenant
 	err      error // from tenantOf
 	before   int   // bytes of all overrides before the request
 	others   int   // those that are not the tenant's; -1 until counted
 }
 
-func (e *Enforcer) newAdminPlan(tenantOf func() (Tenant, error), used int) *adminPlan {
+func (e *Enforcer) newAdminPlan(tenantOf func() (StoredTenant, error), used int) *adminPlan {
 	if tenantOf == nil {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (p *adminPlan) checkPart(used, growth int) *kafka.Error {
 }
 
 // overrideBytesOf returns the bytes of the overrides that name a member of t.
-func (e *Enforcer) overrideBytesOf(t Tenant) (bytes int) {
+func (e *Enforcer) overrideBytesOf(t StoredTenant) (bytes int) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	for _, a := range e.accounts.all {

@@ -17,7 +17,9 @@ func TestAdminOfAllUsersMustStillNameOne(t *testing.T) {
 		t.Errorf("the broker resolved %s for a tenant's admin", host)
 		return []netip.Addr{netip.IPv6Loopback()}, nil
 	}
-	everyone := func() (Tenant, error) { return Tenant{Name: "all", IsMember: func(string) bool { return true }}, nil }
+	everyone := func() (StoredTenant, error) {
+		return StoredTenant{Name: "all", IsMember: func(string) bool { return true }}, nil
+	}
 	const denied = kafka.ClusterAuthorizationFailed
 	for entity, want := range map[string]kafka.Code{"user=a": 0, "user": denied, "client-id-prefix=a": denied, "ip=host.example": denied} {
 		entries := []Alteration{{parts(entity), []model.Op{set(kafka.ProducerByteRate, 1)}}}
@@ -28,7 +30,9 @@ func TestAdminOfAllUsersMustStillNameOne(t *testing.T) {
 }
 
 func TestAdminRemovesOtherKeysOnlyIfUnset(t *testing.T) {
-	everyone := func() (Tenant, error) { return Tenant{Name: "all", IsMember: func(string) bool { return true }}, nil }
+	everyone := func() (StoredTenant, error) {
+		return StoredTenant{Name: "all", IsMember: func(string) bool { return true }}, nil
+	}
 	alterAsAdmin := func(e *Enforcer, name string) kafka.Code {
 		entries := []Alteration{{user(name), []model.Op{set(kafka.ProducerByteRate, 1), remove(kafka.RequestPercentage)}}}
 		return code(e.AlterAsAdmin(t.Context(), time.Now(), entries, false, everyone)[0].Err)
