@@ -184,7 +184,7 @@ func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entit
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue
 		}
-		growth, err := e.checkBudget(c, used)
+		growth, err := e.checkMemory(c, used)
 		if err == nil {
 			err = admin.checkPart(used, growth)
 		}

@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant"
 )
 
 // baseQuotas holds the quotas from files. Its maps are never modified.
@@ -16,7 +17,7 @@ type baseQuotas struct {
 	// much smaller key than an entity.
 	users map[string]model.Limits
 	// userRates is the byte rates of that file which have a mode or a burst.
-	userRates map[string]*policy.Budget
+	userRates map[string]*tenant.Rates
 	// file is the quotas of the policy file.
 	file policy.BaseQuotas
 	// policy is file.Quotas, with users laid over it key by key.
@@ -28,7 +29,7 @@ type baseQuotas struct {
 	longestBurst   time.Duration // of an enforced quota; 0 if all have the model's
 }
 
-func newBaseQuotas(users map[string]model.Limits, userRates map[string]*policy.Budget, file policy.BaseQuotas) baseQuotas {
+func newBaseQuotas(users map[string]model.Limits, userRates map[string]*tenant.Rates, file policy.BaseQuotas) baseQuotas {
 	b := baseQuotas{users: users, userRates: userRates, file: file, count: len(users), observedCount: len(file.Observed)}
 	b.policy = make(map[kafka.Entity]model.Limits, len(file.Quotas))
 	for entity, limits := range file.Quotas {
@@ -56,11 +57,11 @@ func newBaseQuotas(users map[string]model.Limits, userRates map[string]*policy.B
 }
 
 // credentialRates returns an entity's entry of userRates, or the zero value.
-func (b baseQuotas) credentialRates(entity kafka.Entity) policy.Budget {
+func (b baseQuotas) credentialRates(entity kafka.Entity) tenant.Rates {
 	if rates := b.userRates[entity.User.Name]; rates != nil && entity == kafka.UserEntity(entity.User.Name) {
 		return *rates
 	}
-	return policy.Budget{}
+	return tenant.Rates{}
 }
 
 // bursts returns the bursts of an entity's enforced byte rates, by direction. Each comes from the same
@@ -81,7 +82,7 @@ func (b baseQuotas) bursts(entity kafka.Entity) (bursts [model.Directions]time.D
 
 // observed returns an entity's observed quota. That of the credentials file takes precedence.
 func (b baseQuotas) observed(entity kafka.Entity, k model.Kind) (q observedQuota, found bool) {
-	rateOf := func(rates policy.Budget) float64 {
+	rateOf := func(rates tenant.Rates) float64 {
 		return [...]float64{model.Produce: rates.Produce, model.Fetch: rates.Fetch}[k]
 	}
 	rates, source := b.credentialRates(entity), report.SourceBase

@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
-	holdings "kaasd/internal/tenant"
+	"kaasd/internal/tenant"
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for
@@ -72,8 +72,8 @@ func (c *Client) Close() {
 func (c *Client) CountRequest() error {
 	if c.rejected != nil {
 		c.NoteRejection(usage.Rejection{
-			At: time.Now(), Message: c.rejected.Error(), Resource: holdings.Connections.String(), Pool: c.rejected.Pool,
-			Key: holdings.Connections.Key(), Limit: int64(c.rejected.Limit),
+			At: time.Now(), Message: c.rejected.Error(), Resource: tenant.Connections.String(), Pool: c.rejected.Pool,
+			Key: tenant.Connections.Key(), Limit: int64(c.rejected.Limit),
 		})
 		return c.rejected
 	}

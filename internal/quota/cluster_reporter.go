@@ -128,7 +128,7 @@ func (r *Reporter) send(ctx context.Context, batch *reportBatch, done chan<- *re
 func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 	e := r.enforcer
 	now, batches, fallbacks := e.ticksOf(time.Now()), map[kafka.BrokerID]*reportBatch{}, 0
-	e.eachBudget(r.beginScan(now), func(b budget) {
+	e.eachClusterRate(r.beginScan(now), func(b clusterRate) {
 		c, fallback := r.scan(b, now)
 		if fallback {
 			fallbacks++
@@ -170,18 +170,18 @@ func (r *Reporter) beginScan(now int64) (oldest int64) {
 // scan activates or deactivates a bucket, and gives it an equal part of its budget
 // unless it has a share. c is nil for an inactive bucket. fallback is set if the
 // bucket is in use and a share is overdue.
-func (r *Reporter) scan(budget budget, now int64) (c *bucket.Reported, fallback bool) {
-	b := budget.bucket
+func (r *Reporter) scan(rate clusterRate, now int64) (c *bucket.Reported, fallback bool) {
+	b := rate.bucket
 	if c = r.active[b]; c == nil {
 		b.UseEqualPart(now)
-		used := b.WasRecentlyCharged(budget.counter(), now)
+		used := b.WasRecentlyCharged(rate.counter(), now)
 		// Pools and topic rules always fit, because the policy file bounds them.
-		isInPolicy := budget.shared != nil && budget.shared.scope != report.ScopeQuota
+		isInPolicy := rate.shared != nil && rate.shared.scope != report.ScopeQuota
 		fits := isInPolicy || len(r.active) < r.maxActive
 		if !used || !fits {
 			return nil, used
 		}
-		c = bucket.NewReported(b, budget.name(), budget.counter(), now)
+		c = bucket.NewReported(b, rate.name(), rate.counter(), now)
 		r.active[b] = c
 	}
 	if !c.Scan(now) {

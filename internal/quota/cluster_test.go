@@ -273,10 +273,10 @@ func TestBudgetNamesAreDistinct(t *testing.T) {
 			{User: kafka.Named("a"), ClientID: kafka.Named("b")}, {User: kafka.Named("a"), ClientID: kafka.Named("")},
 			{User: kafka.Named("a"), ClientID: kafka.EntityName{Present: true, Default: true}},
 		} {
-			names[budget{bucket: b, entity: &owner}.name()] = true
+			names[clusterRate{bucket: b, entity: &owner}.name()] = true
 		}
 		for _, scope := range []string{report.ScopePool, report.ScopeTopic} {
-			names[budget{bucket: b, shared: &sharedLimit{scope: scope, name: "a"}}.name()] = true
+			names[clusterRate{bucket: b, shared: &sharedLimit{scope: scope, name: "a"}}.name()] = true
 		}
 	}
 	if len(names) != 16 {

@@ -7,7 +7,7 @@ import (
 
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
-	holdings "kaasd/internal/tenant"
+	"kaasd/internal/tenant"
 )
 
 // clientRecord is the usage and the shared limits of one user and client ID. The ID is
@@ -34,7 +34,7 @@ type PoolFullError struct {
 }
 
 func (e *PoolFullError) Error() string {
-	return fmt.Sprintf("%s has reached its max_connections of %d", holdings.DescribePool(e.Pool, e.Stored), e.Limit)
+	return fmt.Sprintf("%s has reached its max_connections of %d", tenant.DescribePool(e.Pool, e.Stored), e.Limit)
 }
 
 // setMembership moves a client to its place in the policy. The caller holds sharedState.mu.

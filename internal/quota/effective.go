@@ -10,8 +10,8 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant"
 )
 
 // lasting returns an entity's override combined with its base quotas. The caller holds
@@ -102,7 +102,7 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *model.Key) (float64, bool) {
 //
 // users holds the enforced quotas. rates holds the byte rates that are observed or have a burst. The
 // caller must not modify either afterwards.
-func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*policy.Budget) (changed, hidden int) {
+func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*tenant.Rates) (changed, hidden int) {
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
-	holdings "kaasd/internal/tenant"
+	"kaasd/internal/tenant"
 )
 
 // Mute is an active throttle on one connection. Only that connection's goroutine may
@@ -71,16 +71,16 @@ func (m *Mute) AllowOvertaking() { m.state.AllowOvertaking() }
 func (m *Mute) Overtaken() bool { return m.state.Overtaken() }
 
 // WaitCause returns the kind of limit that mutes the connection.
-func (m *Mute) WaitCause() holdings.WaitCause {
+func (m *Mute) WaitCause() tenant.WaitCause {
 	switch {
 	case m.shared == nil:
-		return holdings.ForQuota
+		return tenant.ForQuota
 	case m.shared.scope == report.ScopeTopic:
-		return holdings.ForTopicRule
+		return tenant.ForTopicRule
 	case m.shared.scope == report.ScopeBroker:
-		return holdings.ForBrokerTotal
+		return tenant.ForBrokerTotal
 	}
-	return holdings.ForTenantLimit
+	return tenant.ForTenantLimit
 }
 
 // updateTraffic calls update for the counters of the client and of the shared limit,

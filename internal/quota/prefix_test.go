@@ -93,7 +93,7 @@ func TestPrefixIsReportedApartFromTheClientID(t *testing.T) {
 		if report.LabelsOf(prefix) == report.LabelsOf(exact) {
 			t.Errorf("the prefix shares its metric series with the client ID %s", id)
 		}
-		if (budget{bucket: b, entity: &prefix}).name() == (budget{bucket: b, entity: &exact}).name() {
+		if (clusterRate{bucket: b, entity: &prefix}).name() == (clusterRate{bucket: b, entity: &exact}).name() {
 			t.Errorf("the prefix shares its cluster-wide budget with the client ID %s", id)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/tenant"
 	"kaasd/test/soak"
 )
 
@@ -145,11 +146,11 @@ func runAgainstReference(t *testing.T, seed uint64) {
 }
 
 func changeObserved(e *Enforcer, ref *reference, r *rand.Rand) {
-	p := &policy.Policy{Observed: map[kafka.Entity]policy.Budget{}}
+	p := &policy.Policy{Observed: map[kafka.Entity]tenant.Rates{}}
 	ref.observed = map[kafka.Entity]model.Limits{}
 	for range r.IntN(8) {
 		entity, rate := ref.randomEntity(r), float64(1+r.IntN(1000))
-		p.Observed[entity], ref.observed[entity] = policy.Budget{Produce: rate, Observe: true}, model.Limits{kafka.ProducerByteRate: rate}
+		p.Observed[entity], ref.observed[entity] = tenant.Rates{Produce: rate, Observe: true}, model.Limits{kafka.ProducerByteRate: rate}
 	}
 	e.SetPolicy(p)
 }

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
+	"kaasd/internal/tenant"
 )
 
 // sharedKinds is the number of kinds that have shared limits: the directions and Request.
@@ -44,7 +45,7 @@ func newSharedLimit(m *bucket.Meter, scope, name string, now int64) *sharedLimit
 	return &sharedLimit{scope: scope, name: name, bucket: bucket.NewUnlimited(m, model.Rule{}, now)}
 }
 
-func (limits sharedLimits) configure(b policy.Budget, now int64) {
+func (limits sharedLimits) configure(b tenant.Rates, now int64) {
 	limits[model.Produce].configure(b.Produce, b.Burst, b.Observe, now)
 	limits[model.Fetch].configure(b.Fetch, b.Burst, b.Observe, now)
 }

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
+	"kaasd/internal/tenant"
 )
 
 // sharedState holds the pools, topic rules and broker total of the active policy, and
@@ -173,11 +174,11 @@ func (s *sharedState) setTopics(now int64) {
 			limits = newSharedLimits(s.meters, report.ScopeTopic, string(config.Name), now)
 		}
 		delete(old, config.Name)
-		limits.configure(config.Budget, now)
+		limits.configure(config.Rates, now)
 		s.topics = append(s.topics, topicRule{config, limits})
 	}
 	for _, removed := range old {
-		removed.configure(policy.Budget{}, now) // ends its mutes
+		removed.configure(tenant.Rates{}, now) // ends its mutes
 	}
 	for k := range model.Kind(model.Directions) {
 		s.index[k] = newTopicIndex(s.topics, k)

@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
+	"kaasd/internal/tenant"
 )
 
 const maxListedTenants = 100
@@ -31,7 +32,7 @@ func (s *sharedState) status(at int64) report.PolicyStatus {
 		status.Pools = append(status.Pools, s.poolStatus(p, at))
 	}
 	for _, t := range s.topics {
-		status.Topics = append(status.Topics, s.budgetStatus(string(t.Name), t.Budget, &t.limits[model.Produce].traffic, &t.limits[model.Fetch].traffic, at))
+		status.Topics = append(status.Topics, s.budgetStatus(string(t.Name), t.Rates, &t.limits[model.Produce].traffic, &t.limits[model.Fetch].traffic, at))
 	}
 	if s.hasTotal() {
 		status.Broker = new(s.budgetStatus("", s.policy.Broker, &s.totals[model.Produce].traffic, &s.totals[model.Fetch].traffic, at))
@@ -48,7 +49,7 @@ func (s *sharedState) sharedStatus(limit float64, t *usage.Counter, now int64) r
 	return status
 }
 
-func (s *sharedState) budgetStatus(name string, b policy.Budget, produce, fetch *usage.Counter, now int64) report.BudgetStatus {
+func (s *sharedState) budgetStatus(name string, b tenant.Rates, produce, fetch *usage.Counter, now int64) report.BudgetStatus {
 	return report.BudgetStatus{
 		Name: name, Mode: report.ModeName(b.Observe), BurstSeconds: b.Burst.Seconds(),
 		Produce: s.sharedStatus(b.Produce, produce, now), Fetch: s.sharedStatus(b.Fetch, fetch, now),

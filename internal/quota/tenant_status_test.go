@@ -15,11 +15,11 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
-	holdings "kaasd/internal/tenant"
+	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/stored"
 )
 
-func statusOf(e *Enforcer, pool string, held holdings.Status) stored.Status {
+func statusOf(e *Enforcer, pool string, held tenant.Status) stored.Status {
 	r := report.TenantReports{Broker: 7, Held: held}
 	r.Pool, r.Applications = e.PoolUsage(time.Now(), pool)
 	return r.Status()
@@ -59,11 +59,11 @@ pools: [{name: shop, users: ["shop*"], produce: 1000}, {name: secret, users: [se
 			time.Sleep(time.Second)
 			e.shared.sample(e.ticksOf(time.Now()))
 		}
-		var held holdings.Status
-		held.Used[holdings.Storage] = 90
-		held.Limits[holdings.Storage] = 100
-		held.Counters.Rejections[holdings.Storage] = 3
-		held.RejectedBy[holdings.Storage] = holdings.Limited.String()
+		var held tenant.Status
+		held.Used[tenant.Storage] = 90
+		held.Limits[tenant.Storage] = 100
+		held.Counters.Rejections[tenant.Storage] = 3
+		held.RejectedBy[tenant.Storage] = tenant.Limited.String()
 
 		got := statusOf(e, "shop", held)
 		for _, m := range mutes {

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/tenant"
 	"kaasd/test/soak"
 )
 
@@ -160,8 +161,8 @@ func newProgressRun(t *testing.T, seed uint64, limits progressLimits, requests r
 }
 
 func (r *progressRun) setLimits() {
-	budget := func(times float64) policy.Budget {
-		return policy.Budget{Produce: times * progressRate, Fetch: times * progressRate, Burst: r.limits.burst}
+	budget := func(times float64) tenant.Rates {
+		return tenant.Rates{Produce: times * progressRate, Fetch: times * progressRate, Burst: r.limits.burst}
 	}
 	r.Limit(r.limits.quota*progressRate, r.limits.quota*progressRate)
 	everyone := policy.Selector{Users: []policy.Pattern{"*"}}

@@ -28,7 +28,7 @@ func backlog(r *Fixture, partitions int32, batch int) (logs []ProgressLog) {
 
 // forEachCut runs a test under each limit of 10,000 bytes that cuts a response.
 func forEachCut(t *testing.T, test func(*testing.T, *Fixture)) {
-	budget := policy.Budget{Fetch: 10_000}
+	budget := tenant.Rates{Fetch: 10_000}
 	for name, p := range map[string]*policy.Policy{
 		"quota": {}, "fetch.max.bytes": {},
 		"pool":       FloodPool(tenant.Limits{Rates: budget}),

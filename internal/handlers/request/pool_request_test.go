@@ -138,7 +138,7 @@ func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
 func TestLookupsByTimeAreLimited(t *testing.T) {
 	soak.RacedInSoak(t)
 	const size = 100_000 // one second of each limit
-	budget := policy.Budget{Fetch: size}
+	budget := tenant.Rates{Fetch: size}
 	lookup := func(topic string, ts int64) *message.ListOffsetsRequest {
 		partitions := []message.ListOffsetsPartition{{Timestamp: ts, CurrentLeaderEpoch: -1}}
 		return &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{{Name: topic, Partitions: partitions}}}

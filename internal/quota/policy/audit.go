@@ -26,7 +26,7 @@ func (s settings) set(key string, value any) {
 	}
 }
 
-func budgetSettings(b Budget) settings {
+func budgetSettings(b tenant.Rates) settings {
 	s := settings{"mode": ModeEnforce}
 	if b.Observe {
 		s["mode"] = ModeObserve
@@ -100,7 +100,7 @@ func (p *Policy) parts() (parts [len(partKinds)]map[string]settings) {
 		parts[poolParts][p.Pools[i].Name] = p.Pools[i].settings()
 	}
 	for _, t := range p.Topics {
-		parts[topicParts][string(t.Name)] = budgetSettings(t.Budget)
+		parts[topicParts][string(t.Name)] = budgetSettings(t.Rates)
 	}
 	for entity, limits := range p.Quotas {
 		s := settings{}

@@ -161,13 +161,13 @@ func (p *parser) topic(n node) {
 		p.requireUnique(v, topic.Name)
 	}
 	burst := func(v node) { topic.Burst = v.burst() }
-	if requireRate(n, &topic.Budget, fields{"name": name, "burst": burst}) && topic.Name == "" {
+	if requireRate(n, &topic.Rates, fields{"name": name, "burst": burst}) && topic.Name == "" {
 		n.fail("name is required")
 	}
 	p.policy.Topics = append(p.policy.Topics, topic)
 }
 
-func budgetFields(b *Budget) fields {
+func budgetFields(b *tenant.Rates) fields {
 	return fields{
 		"produce": func(v node) { b.Produce = v.byteRate() },
 		"fetch":   func(v node) { b.Fetch = v.byteRate() },
@@ -176,7 +176,7 @@ func budgetFields(b *Budget) fields {
 }
 
 // requireRate is node.mapping for a budget and further known keys.
-func requireRate(n node, b *Budget, known fields) bool {
+func requireRate(n node, b *tenant.Rates, known fields) bool {
 	maps.Copy(known, budgetFields(b))
 	ok := n.mapping(known)
 	if ok && b.Produce == 0 && b.Fetch == 0 {

@@ -5,6 +5,7 @@ import (
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant"
 )
 
 // quota reads one entry of the quotas list.
@@ -17,7 +18,7 @@ func (p *parser) quota(n node) {
 		entity   kafka.Entity
 		settings []setting
 		limits   = map[string]float64{}
-		rates    Budget
+		rates    tenant.Rates
 	)
 	limit := func(key string, read func(node) float64) func(node) {
 		return func(v node) { limits[key], settings = read(v), append(settings, setting{v, key}) }
@@ -53,14 +54,14 @@ func (p *parser) quota(n node) {
 		}
 	}
 	rates.Produce, rates.Fetch = limits[kafka.ProducerByteRate], limits[kafka.ConsumerByteRate]
-	if len(limits) > 0 && rates != (Budget{}) && rates.Produce == 0 && rates.Fetch == 0 {
+	if len(limits) > 0 && rates != (tenant.Rates{}) && rates.Produce == 0 && rates.Fetch == 0 {
 		n.fail("mode and burst concern only produce and fetch, and the entry has neither")
 	}
 	p.addQuota(n, entity, limits, rates)
 }
 
 // addQuota divides an entry into its observed byte rates and its enforced values.
-func (p *parser) addQuota(n node, entity kafka.Entity, limits map[string]float64, rates Budget) {
+func (p *parser) addQuota(n node, entity kafka.Entity, limits map[string]float64, rates tenant.Rates) {
 	type observedEntity kafka.Entity
 	switch {
 	case rates.Observe:

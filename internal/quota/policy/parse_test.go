@@ -42,7 +42,7 @@ func TestParseExample(t *testing.T) {
 			{ClientID: kafka.Named("loader")}:                      {kafka.ProducerByteRate: 5 << 20},
 			{User: kafka.EntityName{Present: true, Default: true}}: {kafka.ConsumerByteRate: 20 << 20},
 		},
-		Broker: Budget{Produce: 100 << 20, Fetch: 200 << 20},
+		Broker: tenant.Rates{Produce: 100 << 20, Fetch: 200 << 20},
 		Pools: []Pool{
 			{
 				Name: "analytics", Users: []Pattern{"bi", "etl-*"}, Topics: []Pattern{"analytics.*"},
@@ -57,7 +57,7 @@ func TestParseExample(t *testing.T) {
 				Fetch: 10 << 20, Observe: true, Weight: 1,
 			},
 		},
-		Topics: []Topic{{"logs.*", Budget{Produce: 10 << 20}}},
+		Topics: []Topic{{"logs.*", tenant.Rates{Produce: 10 << 20}}},
 		Exempt: Selector{Users: []Pattern{"admin"}},
 	}
 	for _, text := range []string{example(t), "\ufeff---\n" + strings.ReplaceAll(example(t), "\n", "\r\n") + "---\n"} {

@@ -15,7 +15,7 @@ import (
 // Policy is the content of a policy file. The zero value limits nothing.
 type Policy struct {
 	BaseQuotas
-	Broker Budget
+	Broker tenant.Rates
 	Pools  []Pool
 	Topics []Topic
 	Exempt Selector
@@ -31,14 +31,11 @@ type Policy struct {
 type BaseQuotas struct {
 	Quotas   map[kafka.Entity]map[string]float64 // the enforced values by Kafka's key
 	Bursts   map[kafka.Entity]time.Duration      // of the byte rates in Quotas, if set
-	Observed map[kafka.Entity]Budget
+	Observed map[kafka.Entity]tenant.Rates
 }
 
 // CountQuotas returns the number of enforced and observed quotas.
 func (q *BaseQuotas) CountQuotas() int { return len(q.Quotas) + len(q.Observed) }
-
-// Budget is a pair of byte rates that several clients share. That of the broker total has no Burst.
-type Budget = tenant.Rates
 
 // DefaultBurst is the default of the burst key.
 const DefaultBurst = time.Second
@@ -61,7 +58,7 @@ type Pool struct {
 // Topic is one budget for all topics that match Name.
 type Topic struct {
 	Name Pattern
-	Budget
+	tenant.Rates
 }
 
 // Selector selects the clients that match each of its non-empty lists. The zero

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"kaasd/internal/tenant"
 )
 
 // regexpLike matches patterns such as ".*", "logs-.*" and "^logs", but not the
@@ -42,7 +44,7 @@ func (p *Policy) Warnings() (warnings []string) {
 		if pool.Burst != 0 && pool.Produce == 0 && pool.Fetch == 0 {
 			warn("%s: burst has no effect without produce or fetch", where)
 		}
-		if pool.Weight != 1 && p.Broker == (Budget{}) {
+		if pool.Weight != 1 && p.Broker == (tenant.Rates{}) {
 			warn("%s: without a broker total, weight divides only a saturated CPU and a cluster's uploads", where)
 		}
 	}

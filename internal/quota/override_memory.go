@@ -29,9 +29,9 @@ func (e *Enforcer) OverrideBytes() int64 {
 	return int64(e.overrideBytes)
 }
 
-// checkBudget returns how many bytes c adds to used, or an error if they do not
+// checkMemory returns how many bytes c adds to used, or an error if they do not
 // fit. A change that adds nothing always passes, even above the budget.
-func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Error) {
+func (e *Enforcer) checkMemory(c *change, used int) (growth int, err *kafka.Error) {
 	growth = overrideSize(c.entity, len(c.next)) - overrideSize(c.entity, len(c.stored))
 	growth += expiringSize(c.entity, len(c.nextExpiring)) - expiringSize(c.entity, len(c.expiring))
 	switch name, entityType := longestName(c.entity); {

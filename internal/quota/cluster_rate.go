@@ -10,17 +10,17 @@ import (
 	"kaasd/internal/quota/report"
 )
 
-// budget is a byte rate that all brokers share, and this broker's bucket for it.
-type budget struct {
+// clusterRate is a byte rate that all brokers share, and this broker's bucket for it.
+type clusterRate struct {
 	bucket *bucket.Bucket
 	// One of these owns the bucket.
 	entity *kafka.Entity
 	shared *sharedLimit
 }
 
-// name returns the name under which all brokers report the budget. It is a hash, because
+// name returns the name under which all brokers report the rate. It is a hash, because
 // clients choose IDs of any length.
-func (b budget) name() string {
+func (b clusterRate) name() string {
 	h := sha256.New()
 	if b.shared != nil {
 		fmt.Fprintf(h, "%s %s %q", b.bucket.Kind(), b.shared.scope, b.shared.name)
@@ -36,21 +36,21 @@ func (b budget) name() string {
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
-func (b budget) counter() bucket.ChargeCounter {
+func (b clusterRate) counter() bucket.ChargeCounter {
 	if b.shared != nil {
 		return b.shared
 	}
 	return b.bucket
 }
 
-// eachBudget calls visit for every limited bucket that counts bytes, except those of the
+// eachClusterRate calls visit for every limited bucket that counts bytes, except those of the
 // broker total and some of quotas that have been full since before oldest. The bucket's quota
 // does not change during the call.
-func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
+func (e *Enforcer) eachClusterRate(oldest int64, visit func(clusterRate)) {
 	e.shared.mu.Lock()
 	for l := range e.shared.limits {
 		if !l.isPerBroker() && l.isLimited() {
-			visit(budget{bucket: l.bucket, shared: l})
+			visit(clusterRate{bucket: l.bucket, shared: l})
 		}
 	}
 	e.shared.mu.Unlock()
@@ -58,7 +58,7 @@ func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	e.observer.mu.Lock()
 	for _, l := range e.observer.limits {
 		if l.bucket.EmptyAt()+bucket.ToTicks(l.bucket.Burst())-oldest >= 0 {
-			visit(budget{bucket: l.bucket, shared: l.sharedLimit})
+			visit(clusterRate{bucket: l.bucket, shared: l.sharedLimit})
 		}
 	}
 	e.observer.mu.Unlock()
@@ -69,7 +69,7 @@ func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	for _, a := range e.accounts.all {
 		for _, b := range a.buckets[:model.Directions] {
 			if b != nil && b.EmptyAt()-oldest >= 0 && b.IsLimited() {
-				visit(budget{bucket: b, entity: &a.owner})
+				visit(clusterRate{bucket: b, entity: &a.owner})
 			}
 		}
 	}
