@@ -164,7 +164,7 @@ func (e *Enforcer) commitChanges(
 // value yields no setting, so it does not turn base quotas into an override.
 func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entity) Setting, tenantOf func() (StoredTenant, error)) []Setting {
 	e.mu.RLock()
-	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
+	base, used := e.base, e.overrideBytes // SetCredentials replaces base and never modifies it
 	e.mu.RUnlock()
 	admin := e.newAdminPlan(tenantOf, used)
 	var settings []Setting

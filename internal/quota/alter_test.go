@@ -175,13 +175,13 @@ func TestPrecedence(t *testing.T) {
 		}
 	}
 	check("")
-	e.SetBase(map[string]model.Limits{"alice": {producer: 100, consumer: 200}, "bob": {producer: 0}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {producer: 100, consumer: 200}, "bob": {producer: 0}}, nil)
 	check(`user "alice": consumer_byte_rate=200 producer_byte_rate=100`)
 
 	// A no-op does not create an override.
 	alter(e, user("alice"))
 	alter(e, user("alice"), remove("request_percentage"))
-	e.SetBase(map[string]model.Limits{"alice": {producer: 101, consumer: 200}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {producer: 101, consumer: 200}}, nil)
 	check(`user "alice": consumer_byte_rate=200 producer_byte_rate=101`)
 
 	// One of two file keys is removed: the other becomes the override.
@@ -192,7 +192,7 @@ func TestPrecedence(t *testing.T) {
 	check(`user "alice": consumer_byte_rate=200`)
 
 	// The file changes: the override still wins, and that is counted.
-	if changed, hidden := e.SetBase(map[string]model.Limits{"alice": {producer: 1, consumer: 2}, "carol": {producer: 3}}, nil); changed != 2 || hidden != 1 {
+	if changed, hidden := e.SetCredentials(map[string]model.Limits{"alice": {producer: 1, consumer: 2}, "carol": {producer: 3}}, nil); changed != 2 || hidden != 1 {
 		t.Errorf("changed %d, hidden %d, want 2, 1", changed, hidden)
 	}
 	check(`user "alice": consumer_byte_rate=200; user "carol": producer_byte_rate=3`)
@@ -206,7 +206,7 @@ func TestPrecedence(t *testing.T) {
 
 	// A user that leaves the file keeps its override, and loses its base.
 	alter(e, user("alice"), set("request_percentage", 5))
-	e.SetBase(nil, nil)
+	e.SetCredentials(nil, nil)
 	check(`user "alice": consumer_byte_rate=2 producer_byte_rate=1 request_percentage=5`)
 }
 
@@ -214,11 +214,11 @@ func TestOverrideEqualToBaseIsKept(t *testing.T) { inBothModels(t, testOverrideE
 
 func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 	const key = kafka.ProducerByteRate
-	e.SetBase(map[string]model.Limits{"alice": {key: 100}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {key: 100}}, nil)
 	if r := alter(e, user("alice"), set(key, 100)); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	if _, hidden := e.SetBase(map[string]model.Limits{"alice": {key: 200}}, nil); hidden != 1 {
+	if _, hidden := e.SetCredentials(map[string]model.Limits{"alice": {key: 200}}, nil); hidden != 1 {
 		t.Errorf("%d users are hidden, want 1", hidden)
 	}
 	if got := e.lasting(kafka.UserEntity("alice"))[key]; got != 100 {
@@ -232,7 +232,7 @@ func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 
 func TestInvalidBaseValuesAreIgnored(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{
+	e.SetCredentials(map[string]model.Limits{
 		"a": {"producer_byte_rate": -1, "consumer_byte_rate": 5, "controller_mutation_rate": 3},
 		"b": {"producer_byte_rate": math.NaN()},
 	}, nil)

@@ -19,7 +19,7 @@ func newBenchEnforcer(users int, rate float64) *Enforcer {
 	for i := range users {
 		base[fmt.Sprintf("user-%d", i)] = model.Limits{kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}
 	}
-	e.SetBase(base, nil)
+	e.SetCredentials(base, nil)
 	return e
 }
 

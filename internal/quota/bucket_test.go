@@ -167,10 +167,10 @@ func TestRateChangePreservesDebt(t *testing.T) {
 	charge(0, 20000)
 	l.now = l.now.Add(10 * time.Second)
 	charge(0, 10000)
-	l.enforcer.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}}, nil)
+	l.enforcer.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}}, nil)
 	charge(0, 10000) // the override wins
 	alterAt(l.enforcer, l.now, remove(kafka.ConsumerByteRate), remove(kafka.ProducerByteRate))
-	l.enforcer.SetBase(nil, nil)
+	l.enforcer.SetCredentials(nil, nil)
 	charge(1<<30, 0) // no quota
 	rate(1000)
 	charge(1000, 0) // the debt is gone and the bucket is full

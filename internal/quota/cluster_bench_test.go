@@ -18,7 +18,7 @@ func BenchmarkReportRound(b *testing.B) {
 			for i := range size.users {
 				base[fmt.Sprint(i)] = model.Limits{kafka.ProducerByteRate: 1, kafka.ConsumerByteRate: 1}
 			}
-			e.SetBase(base, nil)
+			e.SetCredentials(base, nil)
 			for i := range size.active {
 				e.Client(fmt.Sprint(i), "").Charge(model.Produce, 1e6, time.Now()) // the debt keeps it active
 			}

@@ -23,7 +23,7 @@ func TestConnectionsShareOneRate(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					const rate = 10 * mB
 					e := newEnforcer()
-					e.SetBase(map[string]model.Limits{"ANONYMOUS": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}}, nil)
+					e.SetCredentials(map[string]model.Limits{"ANONYMOUS": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}}, nil)
 					got := throughput(e, k, conns, rate)
 					if math.Abs(got/rate-1) > 0.01 {
 						t.Errorf("rate %.0f B/s, want %d within 1 %%", got, rate)
@@ -77,7 +77,7 @@ func oneRequest(c *Client, k model.Kind) (int, bucket.Throttle) {
 func TestConcurrentCharges(t *testing.T) {
 	const conns, charges, size = 8, 2000, 500
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: mB, kafka.ConsumerByteRate: mB}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: mB, kafka.ConsumerByteRate: mB}}, nil)
 	now := time.Now().Add(time.Minute)
 	var all sync.WaitGroup
 	for i := range conns {

@@ -10,7 +10,7 @@ import (
 
 func TestDescribe(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{"b": {"producer_byte_rate": 2}, "<default>": {"producer_byte_rate": 3}}, nil)
+	e.SetCredentials(map[string]model.Limits{"b": {"producer_byte_rate": 2}, "<default>": {"producer_byte_rate": 3}}, nil)
 	alter(e, user("a"), set("producer_byte_rate", 1))
 	const all = `user "<default>": producer_byte_rate=3; user "a": producer_byte_rate=1; user "b": producer_byte_rate=2`
 	text := func(s string) *string { return &s }

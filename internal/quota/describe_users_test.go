@@ -21,7 +21,7 @@ func TestDescribeUsersFollowsOverridesAndBaseQuotas(t *testing.T) {
 	limits := []model.Limits{{kafka.ProducerByteRate: 1}, nil}
 	for step := range 500 {
 		if rng.IntN(10) == 0 {
-			e.SetBase(map[string]model.Limits{users[rng.IntN(3)].Name: limits[0]}, nil)
+			e.SetCredentials(map[string]model.Limits{users[rng.IntN(3)].Name: limits[0]}, nil)
 		}
 		entity := kafka.Entity{User: users[rng.IntN(len(users))], ClientID: clients[rng.IntN(len(clients))]}
 		e.Apply(time.Now(), []Setting{{Entity: entity, Limits: limits[rng.IntN(2)]}})

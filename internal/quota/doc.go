@@ -1,6 +1,6 @@
 // Package quota enforces client quotas with token buckets.
 //
-// Base quotas come from the credentials file (SetBase) and the policy (SetPolicy),
+// Base quotas come from the credentials file (SetCredentials) and the policy (SetPolicy),
 // and overrides from AlterClientQuotas (Alter). A change reaches live buckets before the call
 // returns. Requests and connections are charged through Client and Admit.
 // Charging never blocks: it returns a Throttle, and the server mutes the

@@ -96,13 +96,13 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *model.Key) (float64, bool) {
 	return v, ok
 }
 
-// SetBase atomically replaces the quotas from the credentials file. Live buckets have
+// SetCredentials atomically replaces the quotas from the credentials file. Live buckets have
 // their new rates when it returns. It returns the number of users whose base quotas
 // changed, and the number with a base quota hidden by an override.
 //
 // users holds the enforced quotas. rates holds the byte rates that are observed or have a burst. The
 // caller must not modify either afterwards.
-func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*tenant.Rates) (changed, hidden int) {
+func (e *Enforcer) SetCredentials(users map[string]model.Limits, rates map[string]*tenant.Rates) (changed, hidden int) {
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -110,7 +110,7 @@ func (e *Enforcer) SetBase(users map[string]model.Limits, rates map[string]*tena
 }
 
 // rebuildBase applies a change to either file's quotas. Its results are those of
-// SetBase. The caller holds mu.
+// SetCredentials. The caller holds mu.
 func (e *Enforcer) rebuildBase(next baseQuotas) (changed, hidden int) {
 	last := e.base
 	e.base = next

@@ -34,7 +34,7 @@ func withExpiry(t *testing.T, test func(*expiryRun)) {
 			synctest.Test(t, func(t *testing.T) {
 				core, logs := observer.New(zap.InfoLevel)
 				e := New(m, DefaultOptions(), zap.New(core), nil)
-				e.SetBase(map[string]model.Limits{"a": {produceKey: 1000}}, nil)
+				e.SetCredentials(map[string]model.Limits{"a": {produceKey: 1000}}, nil)
 				r := &expiryRun{T: t, e: e, store: newFakeStore(e), client: e.Client("a", ""), logs: logs}
 				go func() { _ = e.Run(t.Context()) }()
 				time.Sleep(300 * time.Millisecond) // changes do not come in step with its loop
@@ -66,7 +66,7 @@ func (r *expiryRun) want(when string, limit float64, stored int) {
 func TestValueEndsAtItsTimeAndReleasesItsClients(t *testing.T) {
 	withExpiry(t, func(r *expiryRun) {
 		r.must(set(produceKey, 10), lifetime(time.Minute))
-		r.e.SetBase(map[string]model.Limits{"a": {produceKey: 1e9}}, nil)
+		r.e.SetCredentials(map[string]model.Limits{"a": {produceKey: 1e9}}, nil)
 		m := r.client.Mute(r.client.Charge(model.Produce, 1e6, time.Now()))
 		time.Sleep(time.Minute - time.Millisecond)
 		r.want("just before the end", 10, 1)

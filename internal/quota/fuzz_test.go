@@ -148,7 +148,7 @@ func FuzzDescribe(f *testing.F) {
 		if in.byte()%2 == 1 {
 			e = newKafka()
 		}
-		e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1}, "bob": {kafka.ConsumerByteRate: 2}}, nil)
+		e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1}, "bob": {kafka.ConsumerByteRate: 2}}, nil)
 		entries, err := e.Describe(filter)
 		if code := kafka.CodeOf(err); err != nil && (code != kafka.InvalidRequest && code != kafka.UnsupportedVersion || entries != nil) {
 			t.Errorf("got %v with %v", err, entries)

@@ -16,7 +16,7 @@ import (
 // chargedEnforcer limits alice to 1000 B/s and charges her the given bytes.
 func chargedEnforcer(charged int) (*Enforcer, time.Time) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000}}, nil)
 	now := e.clock.Start.Add(time.Minute)
 	e.Client("alice", "").Charge(model.Produce, charged, now)
 	return e, now

@@ -252,7 +252,7 @@ func TestKafkaChangeLimit(t *testing.T) {
 // removed.
 func TestBaseAndOverride(t *testing.T) {
 	e, producer, consumer := newKafka(), kafka.ProducerByteRate, kafka.ConsumerByteRate
-	e.SetBase(map[string]model.Limits{"alice": {producer: 100, consumer: 200}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {producer: 100, consumer: 200}}, nil)
 	if got := allDescribed(t, e, filter("user=alice", true)); got != `user "alice": consumer_byte_rate=200 producer_byte_rate=100` {
 		t.Errorf("got %q", got)
 	}
@@ -269,7 +269,7 @@ func TestBaseAndOverride(t *testing.T) {
 	if limitOf(c, model.Produce) != 150 || limitOf(c, model.Fetch) != 200 {
 		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, model.Produce), limitOf(c, model.Fetch))
 	}
-	if changed, hidden := e.SetBase(map[string]model.Limits{"alice": {producer: 101, consumer: 201}, "bob": {consumer: 1}}, nil); changed != 2 || hidden != 1 {
+	if changed, hidden := e.SetCredentials(map[string]model.Limits{"alice": {producer: 101, consumer: 201}, "bob": {consumer: 1}}, nil); changed != 2 || hidden != 1 {
 		t.Errorf("changed %d, hidden %d, want 2, 1", changed, hidden)
 	}
 	if limitOf(c, model.Produce) != 150 || limitOf(c, model.Fetch) != 201 {
@@ -279,7 +279,7 @@ func TestBaseAndOverride(t *testing.T) {
 	if limitOf(c, model.Produce) != 101 {
 		t.Errorf("limit = %g, want the base quota of 101", limitOf(c, model.Produce))
 	}
-	e.SetBase(nil, nil) // overrides survive the user's removal from the file
+	e.SetCredentials(nil, nil) // overrides survive the user's removal from the file
 	if got := allDescribed(t, e, model.Filter{}); got != `user "alice": request_percentage=5` || limitOf(c, model.Produce) != 0 || limitOf(c, model.Request) != 5*model.Percent {
 		t.Errorf("got %q", got)
 	}

@@ -172,7 +172,7 @@ func BenchmarkAccount(b *testing.B) {
 	var kept *Enforcer
 	for b.Loop() {
 		kept = New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
-		kept.SetBase(base, nil)
+		kept.SetCredentials(base, nil)
 		runtime.GC()
 		runtime.ReadMemStats(&before)
 		kept.mu.Lock()

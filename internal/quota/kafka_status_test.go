@@ -32,7 +32,7 @@ func TestResolveLevels(t *testing.T) {
 	} {
 		setQuota(t, e, entity, kafka.ProducerByteRate, v)
 	}
-	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 33, kafka.ConsumerByteRate: 44}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 33, kafka.ConsumerByteRate: 44}}, nil)
 	setQuota(t, e, "user", kafka.ControllerMutationRate, 10)
 	setQuota(t, e, "client-id=c", kafka.RequestPercentage, 50)
 	check := func(user, client string, want ...string) {

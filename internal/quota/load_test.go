@@ -58,7 +58,7 @@ func (q *events) Pop() any {
 
 func newLoad(rate float64, conns int) *load {
 	e := New(model.User(), DefaultOptions(), zap.NewNop(), nil)
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}}, nil)
 	// Start late enough for the bucket to be full.
 	begin := e.clock.Start.Add(time.Hour)
 	return &load{

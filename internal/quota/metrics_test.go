@@ -115,7 +115,7 @@ func TestMetricsFromTheStart(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000}}, nil)
 	now := time.Now()
 	alter(e, user("bob"), set(kafka.ConsumerByteRate, 500))
 	alter(e, user("bob"), set("bogus", 500))
@@ -180,7 +180,7 @@ func TestMetrics(t *testing.T) {
 func TestThrottleHistogram(t *testing.T) {
 	want := []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 	begin := e.clock.Start.Add(time.Minute)
 	for i, bound := range append(want, 31) {
 		now := begin.Add(time.Duration(i) * time.Hour)
@@ -214,11 +214,11 @@ func TestThrottleHistogram(t *testing.T) {
 // passed.
 func TestLimitGauge(t *testing.T) {
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 	now := time.Now()
 	c := e.Client("u", "")
 	c.Charge(model.Produce, 10, now)
-	e.SetBase(nil, nil)
+	e.SetCredentials(nil, nil)
 	c.Charge(model.Produce, 10, now)
 	const limit, bytes = `kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user="u"}`,
 		`kaasd_quota_entity_bytes_total{client_id="",quota="produce",user="u"}`
@@ -241,7 +241,7 @@ func TestLimitGauge(t *testing.T) {
 	}
 
 	// The same connection finds its new bucket, and its counters begin at 0.
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 	c.Charge(model.Produce, 5, now.Add(62*time.Minute))
 	if got := scrape(t, reg)[bytes]; got != 5 {
 		t.Errorf("the new series counts %g bytes, want 5", got)
@@ -271,7 +271,7 @@ func TestSweepKeepsMutedAccounts(t *testing.T) {
 
 func TestSweepKeepsConfiguredAccounts(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+	e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 	now := time.Now().Add(1000 * time.Hour)
 	sweepAll(e, now)
 	if got := e.Client("u", "").Charge(model.Produce, 3000, now).Millis(); got != 2000 {
@@ -329,7 +329,7 @@ func TestOverflowSeries(t *testing.T) {
 func TestNamesEqualAfterTruncationShareSeries(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]model.Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}}, nil)
+	e.SetCredentials(map[string]model.Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}}, nil)
 	if got := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user=%q}`, long[:127]+"~")]; got != 3 {
 		t.Errorf("the shared series has a limit of %g, want 3", got)
 	}

@@ -17,7 +17,7 @@ func TestMute(t *testing.T) {
 	}{
 		{"unchanged", func(*Enforcer) {}, 10 * time.Second},
 		{"raised", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ProducerByteRate, 4000)) }, 4 * time.Second},
-		{"raised by the file", func(e *Enforcer) { e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 4000}}, nil) }, 4 * time.Second},
+		{"raised by the file", func(e *Enforcer) { e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 4000}}, nil) }, 4 * time.Second},
 		{"lowered", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ProducerByteRate, 100)) }, 10 * time.Second},
 		{"lowered and raised to what it was", func(e *Enforcer) {
 			alterAt(e, time.Now(), set(kafka.ProducerByteRate, 100))
@@ -27,17 +27,17 @@ func TestMute(t *testing.T) {
 			alterAt(e, time.Now(), set(kafka.ProducerByteRate, 100))
 			alterAt(e, time.Now(), set(kafka.ProducerByteRate, 8000))
 		}, 3 * time.Second},
-		{"removed", func(e *Enforcer) { e.SetBase(nil, nil) }, 2 * time.Second},
+		{"removed", func(e *Enforcer) { e.SetCredentials(nil, nil) }, 2 * time.Second},
 		{"removed and set low", func(e *Enforcer) {
-			e.SetBase(nil, nil)
-			e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}}, nil)
+			e.SetCredentials(nil, nil)
+			e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}}, nil)
 		}, 2 * time.Second},
 		{"the other direction", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ConsumerByteRate, 1e9)) }, 10 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := newEnforcer()
-				e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+				e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 				begin := time.Now()
 				client := e.Client("u", "")
 				m := client.Mute(client.Charge(model.Produce, 11000, begin))
@@ -66,7 +66,7 @@ func TestRemovalEndsThrottling(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(model.Produce, 1<<20, l.now)
-	l.enforcer.SetBase(nil, nil)
+	l.enforcer.SetCredentials(nil, nil)
 	for range 100 {
 		if got := c.Charge(model.Produce, 1<<20, l.now).Millis(); got != 0 {
 			t.Fatalf("throttled by %d ms without a quota", got)

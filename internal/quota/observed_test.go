@@ -74,7 +74,7 @@ func TestObservedQuotaHidesNoEnforcedOne(t *testing.T) {
 - {user: b, produce: 2000}
 - {user: c, produce: 300, mode: observe}
 - {user: d, produce: 4000}`)
-	e.SetBase(map[string]model.Limits{"c": {kafka.ProducerByteRate: 3000}}, map[string]*tenant.Rates{
+	e.SetCredentials(map[string]model.Limits{"c": {kafka.ProducerByteRate: 3000}}, map[string]*tenant.Rates{
 		"a": {Produce: 100, Observe: true}, "b": {Produce: 200, Observe: true},
 	})
 	for user, want := range map[string][2]float64{
@@ -102,7 +102,7 @@ func observedRate(c *Client, k model.Kind) float64 {
 
 func TestOverrideTakesNothingFromAnObservedQuota(t *testing.T) {
 	inBothModels(t, func(t *testing.T, e *Enforcer) {
-		e.SetBase(nil, map[string]*tenant.Rates{"a": {Produce: 100, Fetch: 200, Observe: true, Burst: time.Hour}})
+		e.SetCredentials(nil, map[string]*tenant.Rates{"a": {Produce: 100, Fetch: 200, Observe: true, Burst: time.Hour}})
 		setQuota(t, e, "user=a", kafka.ProducerByteRate, 1000)
 		c := e.Client("a", "")
 		if produce, fetch := limitOf(c, model.Produce), limitOf(c, model.Fetch); produce != 1000 || fetch != 0 {
@@ -126,9 +126,9 @@ func TestBurstComesWithItsRate(t *testing.T) {
 		setPolicy(t, e, "quotas: [{user: a, produce: 1000, fetch: 1000, burst: 30s}]")
 		check("with the policy", 30*time.Second, 30*time.Second)
 		users := map[string]model.Limits{"a": {kafka.ProducerByteRate: 2000}}
-		e.SetBase(users, nil)
+		e.SetCredentials(users, nil)
 		check("with both files", ofModel, 30*time.Second)
-		e.SetBase(users, map[string]*tenant.Rates{"a": {Produce: 2000, Burst: time.Minute}})
+		e.SetCredentials(users, map[string]*tenant.Rates{"a": {Produce: 2000, Burst: time.Minute}})
 		check("after a change of only the burst", time.Minute, 30*time.Second)
 
 		later := time.Now().Add(time.Hour)

@@ -136,7 +136,7 @@ func runAgainstReference(t *testing.T, seed uint64) {
 			alter(e, model.ComponentsOf(entity), remove(key))
 		}
 	}
-	e.SetBase(nil, nil)
+	e.SetCredentials(nil, nil)
 	sweepAll(e, time.Now().Add(2*time.Hour))
 	isEmpty := len(e.accounts.all)+e.accounts.configured+e.accounts.pairs+e.overrideBytes+len(e.expiring) == 0
 	if !isEmpty || e.countByLevel != [model.MaxLevels]int{} || e.countByPrefix != newKafka().countByPrefix {
@@ -183,7 +183,7 @@ func changeBase(e *Enforcer, ref *reference, r *rand.Rand) {
 			users[u], ref.base[kafka.UserEntity(u)] = l, l
 		}
 	}
-	e.SetBase(users, nil)
+	e.SetCredentials(users, nil)
 }
 
 // randomOps returns a valid change of an entity, and applies it to the reference.

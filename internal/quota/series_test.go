@@ -22,7 +22,7 @@ func setUsers(e *Enforcer, n int) {
 	for i := range n {
 		users[fmt.Sprint("u", i)] = model.Limits{kafka.ProducerByteRate: 1000}
 	}
-	e.SetBase(users, nil)
+	e.SetCredentials(users, nil)
 }
 
 // produceAs charges a request and announces its throttle, if it has one.

@@ -115,7 +115,7 @@ func TestPolicyQuotasHaveLowestPrecedence(t *testing.T) {
 		}
 		setPolicy(t, e, "quotas: [{user: a, produce: 1, fetch: 9}]")
 		check("1 9 policy []")
-		e.SetBase(map[string]model.Limits{"a": {kafka.ProducerByteRate: 2}}, nil)
+		e.SetCredentials(map[string]model.Limits{"a": {kafka.ProducerByteRate: 2}}, nil)
 		check("2 9 base [{1 user policy }]")
 		setQuota(t, e, "user=a", kafka.ProducerByteRate, 3)
 		check("3 9 override [{2 user base } {1 user policy }]")

@@ -38,7 +38,7 @@ func TestUtilizationStaysFinite(t *testing.T) {
 
 func TestResolve(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 100, kafka.RequestPercentage: 5}, "bob": {kafka.ConsumerByteRate: 7}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 100, kafka.RequestPercentage: 5}, "bob": {kafka.ConsumerByteRate: 7}}, nil)
 	alter(e, user("alice"), set(kafka.ProducerByteRate, 200), remove(kafka.RequestPercentage))
 	want := `[
  {
@@ -94,7 +94,7 @@ func TestStatus(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- e.Run(ctx) }()
-		e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 50}, "idle": {kafka.ConsumerByteRate: 9}}, nil)
+		e.SetCredentials(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 50}, "idle": {kafka.ConsumerByteRate: 9}}, nil)
 		c := e.Client("alice", "c")
 		for range 30 {
 			<-time.After(500 * time.Millisecond)
@@ -157,7 +157,7 @@ func checkStatusFilters(t *testing.T, e *Enforcer) {
 		t.Errorf("throttled long ago: %s", toJSON(t, got))
 	}
 	// Accounting outlives the setting.
-	e.SetBase(nil, nil)
+	e.SetCredentials(nil, nil)
 	s := e.Status(time.Now(), report.StatusFilter{})
 	if len(s) != 2 || s[0].Quotas["produce"].Limit != nil || s[0].Quotas["produce"].ThrottledRequests != 1 {
 		t.Errorf("without settings: %s", toJSON(t, s))

@@ -175,7 +175,7 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 // broker's key and discard the rejection from the first.
 func TestPlanIsRepeatable(t *testing.T) {
 	e := newKafka()
-	e.SetBase(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}}, nil)
+	e.SetCredentials(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}}, nil)
 	e.SetStore(storeFunc(func(plan Plan) error {
 		if first := plan(func(kafka.Entity) Setting { return Setting{} }); len(first) != 0 {
 			t.Errorf("first attempt = %v, want a rejection for removing a base quota", first)

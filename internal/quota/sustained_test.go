@@ -17,7 +17,7 @@ func TestSustainedThrottlingIsLogged(t *testing.T) {
 		e := newEnforcer()
 		core, logs := observer.New(zap.WarnLevel)
 		e.log = zap.New(core)
-		e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
+		e.SetCredentials(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}}, nil)
 		go func() { _ = e.Run(t.Context()) }()
 		client := e.Client("u", "")
 		for i, step := range []struct{ seconds, wantLines int }{{50, 0}, {50, 0}, {65, 1}, {500, 1}, {150, 2}} {

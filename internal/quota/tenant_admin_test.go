@@ -39,7 +39,7 @@ func TestAdminRemovesOtherKeysOnlyIfUnset(t *testing.T) {
 	}
 	const denied = kafka.ClusterAuthorizationFailed
 	e := newKafka()
-	e.SetBase(map[string]model.Limits{"filed": {kafka.RequestPercentage: 5}, "rated": {kafka.ConsumerByteRate: 5}}, nil)
+	e.SetCredentials(map[string]model.Limits{"filed": {kafka.RequestPercentage: 5}, "rated": {kafka.ConsumerByteRate: 5}}, nil)
 	setQuota(t, e, "user=stored", kafka.RequestPercentage, 5)
 	setQuota(t, e, "user", kafka.RequestPercentage, 7)
 	for name, want := range map[string]kafka.Code{"new": 0, "rated": 0, "filed": denied, "stored": denied} {

@@ -40,7 +40,7 @@ func TestFetchIsThrottled(t *testing.T) {
 				t.Fatalf("v%d: in debt: %+v", v, got)
 			}
 			time.Sleep(wait) // only the records were charged
-			r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ConsumerByteRate: 2 * rate}}, nil)
+			r.Quotas.SetCredentials(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ConsumerByteRate: 2 * rate}}, nil)
 			again := p.Send(kafka.KeyFetch, v, req)
 			if got := again.Message.(*message.FetchResponse); len(got.Responses) != 1 || len(got.Responses[0].Partitions[0].Records.Bytes) == 0 {
 				t.Errorf("v%d: when the debt is paid: %+v", v, got)

@@ -173,7 +173,7 @@ func (r *Fixture) Limit(produce, fetch float64) {
 	if fetch > 0 {
 		limits[kafka.ConsumerByteRate] = fetch
 	}
-	r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: limits}, nil)
+	r.Quotas.SetCredentials(map[string]model.Limits{kafka.Anonymous.Name: limits}, nil)
 }
 
 // FloodPool has the clients with the ID "flood".

@@ -29,7 +29,7 @@ func TestQuotaAudit(t *testing.T) {
 	long := strings.Repeat("x", 300)
 
 	r := NewFixture(t, WithKafkaModel, WithUsers)
-	r.Quotas.SetBase(map[string]model.Limits{"alice": {rate: 1000, kafka.ConsumerByteRate: 2000}}, nil)
+	r.Quotas.SetCredentials(map[string]model.Limits{"alice": {rate: 1000, kafka.ConsumerByteRate: 2000}}, nil)
 	p := r.ConnectAs("alice")
 	record(r, "every kind of entity", p, false, Entry("user=alice", rate, 5.0), Entry("user", percent, 12.5), Entry("client-id=c", rate, 6.0), Entry("client-id", mutations, 0.5),
 		Entry("user=a client-id=c", rate, 7.0), Entry("user client-id", rate, 8.0), Entry("ip=1.2.3.4", connections, 9.0), Entry("ip", connections, 10.0))

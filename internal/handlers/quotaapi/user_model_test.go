@@ -46,7 +46,7 @@ func quotaLines(resp *message.DescribeClientQuotasResponse) []string {
 // withBase returns a fixture with base quotas for alice and bob, and a connection.
 func withBase(t *testing.T, opts ...func(*Setup)) (*Fixture, *Peer) {
 	r := NewFixture(t, opts...)
-	r.Quotas.SetBase(map[string]model.Limits{
+	r.Quotas.SetCredentials(map[string]model.Limits{
 		"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 2000},
 		"bob":   {kafka.RequestPercentage: 50},
 	}, nil)
@@ -177,7 +177,7 @@ func TestUserModelAlters(t *testing.T) {
 func TestOverrideOverFile(t *testing.T) {
 	r, c := withBase(t)
 	Alter(c, false, Entry("user=alice", kafka.ProducerByteRate, 5.0))
-	r.Quotas.SetBase(map[string]model.Limits{"alice": {kafka.ConsumerByteRate: 7}}, nil)
+	r.Quotas.SetCredentials(map[string]model.Limits{"alice": {kafka.ConsumerByteRate: 7}}, nil)
 	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5"}, quotaLines(describe(c, false, "user=alice"))); diff != "" {
 		t.Error(diff)
 	}

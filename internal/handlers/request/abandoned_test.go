@@ -36,7 +36,7 @@ func TestAbandonedRequestOfGroupMemberPassesItsTurn(t *testing.T) {
 		member := p.NewMember(5, JoinRequest("g", "")).MemberID
 		p.Send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member})
 		frame := p.Frame(kafka.KeyProduce, 13, ProduceTo("", r.Topic("orders", 1).ID, 0, 1, Batch("a")))
-		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}}, nil)
+		r.Quotas.SetCredentials(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}}, nil)
 		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
 		holdAnother := func() (m server.Mute) {
 			for m == nil {
@@ -110,7 +110,7 @@ func TestOnlyRequestsWithAcknowledgementsOvertake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewFixture(t, func(s *Setup) { s.Tenants = tenant.New(zap.NewNop()) })
 		topic := r.Topic("orders", 1).ID
-		r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}}, nil)
+		r.Quotas.SetCredentials(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ProducerByteRate: 100}}, nil)
 		r.Quotas.Client(kafka.Anonymous.Name, "").Charge(model.Produce, 300, time.Now())
 		hold := func(acks int16) (server.Session, server.Mute) {
 			for {
