@@ -19,7 +19,7 @@
 // # Accounts
 //
 // An account holds one entity's quotas and the buckets it owns. When quotas
-// change, the Enforcer updates the buckets in the scope of the change and
+// change, the Enforcer updates the buckets that the change affects and
 // increments a generation counter. Each Client compares that counter on every
 // charge and looks up its buckets again if it differs. An owner keeps its debt
 // when only its level changes. If its clients move to other owners, its bucket

@@ -202,15 +202,15 @@ func (e *Enforcer) refresh(changed []*account, now int64) {
 			e.useBaseAddress(a.owner)
 		}
 	}
-	scope := scopeOf(changed)
-	e.updateScope(scope, now)
+	affected := affectedBy(changed)
+	e.updateAffected(affected, now)
 	for _, a := range changed {
 		e.evictIfEmpty(a)
 	}
 	e.hasRequestQuotas.Store(e.countByKind[model.Request] > 0)
 	e.generation.Add(1)
 	for _, m := range e.meters {
-		m.WakeClients(scope.includesClient)
+		m.WakeClients(affected.includesClient)
 	}
 }
 

@@ -7,28 +7,28 @@ import (
 	"kaasd/internal/quota/model"
 )
 
-// scope is the set of owners and clients that a quota change may affect.
-type scope struct {
+// affected is the set of owners and clients that a quota change may affect.
+type affected struct {
 	allClients bool
 	addresses  bool
-	byName     bool              // an entity has exactly one name
-	changed    []*account        // of the changed entities
-	firstLevel int8              // the changed level with the highest precedence; earlier levels are unaffected
-	names      func() scopeNames // built on first use, which most changes do not have
+	byName     bool                 // an entity has exactly one name
+	changed    []*account           // of the changed entities
+	firstLevel int8                 // the changed level with the highest precedence; earlier levels are unaffected
+	names      func() affectedNames // built on first use, which most changes do not have
 }
 
-// scopeNames indexes the changed entities that have a name.
-type scopeNames struct {
+// affectedNames indexes the changed entities that have a name.
+type affectedNames struct {
 	users, clients map[string]bool
 	pairs          map[[2]string]bool // user and client ID
 }
 
-// scopeOf returns the scope of a change. An entity that names only a user affects all of
+// affectedBy returns what a change affects. An entity that names only a user affects all of
 // that user's client IDs, and vice versa. An entity that consists of defaults affects
 // all clients. A prefix counts as a default client ID, which matches more.
-func scopeOf(changed []*account) scope {
-	s := scope{changed: changed, firstLevel: model.MaxLevels}
-	s.names = sync.OnceValue(func() scopeNames { return namesOf(changed) })
+func affectedBy(changed []*account) affected {
+	s := affected{changed: changed, firstLevel: model.MaxLevels}
+	s.names = sync.OnceValue(func() affectedNames { return namesOf(changed) })
 	for _, a := range changed {
 		s.firstLevel = min(s.firstLevel, a.level)
 		switch user, client := model.IsNamed(a.owner.User), namesClientID(a.owner); {
@@ -45,8 +45,8 @@ func scopeOf(changed []*account) scope {
 
 func namesClientID(e kafka.Entity) bool { return model.IsNamed(e.ClientID) && !e.ClientID.Prefix }
 
-func namesOf(changed []*account) scopeNames {
-	n := scopeNames{make(map[string]bool, len(changed)), map[string]bool{}, map[[2]string]bool{}}
+func namesOf(changed []*account) affectedNames {
+	n := affectedNames{make(map[string]bool, len(changed)), map[string]bool{}, map[[2]string]bool{}}
 	for _, a := range changed {
 		switch e := &a.owner; {
 		case model.IsNamed(e.User) && namesClientID(*e):
@@ -60,7 +60,7 @@ func namesOf(changed []*account) scopeNames {
 	return n
 }
 
-func (s *scope) includesOwner(owner kafka.Entity) bool {
+func (s *affected) includesOwner(owner kafka.Entity) bool {
 	if owner.IP.Present {
 		return s.addresses
 	}
@@ -71,13 +71,13 @@ func (s *scope) includesOwner(owner kafka.Entity) bool {
 }
 
 // includesClient reports whether the change may give a client another limit or another bucket.
-func (s *scope) includesClient(user, clientID string) bool {
+func (s *affected) includesClient(user, clientID string) bool {
 	n := s.names()
 	return s.allClients || n.users[user] || n.clients[clientID] || n.pairs[[2]string{user, clientID}]
 }
 
-// updateScope sets every bucket in s to its effective limit. The caller holds mu.
-func (e *Enforcer) updateScope(s scope, now int64) {
+// updateAffected sets every bucket in s to its effective limit. The caller holds mu.
+func (e *Enforcer) updateAffected(s affected, now int64) {
 	for _, a := range s.changed {
 		e.updateAccount(a, s.firstLevel, now)
 	}
