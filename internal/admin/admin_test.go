@@ -51,13 +51,13 @@ func fakeDeps() Deps {
 		},
 		ResolveShared: func(string, string) report.SharedResolution { return report.SharedResolution{} },
 		Resolve: func(user, clientID string) []report.Resolution {
-			return []report.Resolution{{Quota: "produce", Limit: &limit, Unit: "bytes/s", Level: "user", SharedBy: "all clients of " + user, Enforced: true, Hidden: []report.Hidden{}}}
+			return []report.Resolution{{Quota: "produce", Limit: &limit, Unit: "bytes/s", Level: "user", SharedBy: "all clients of " + user, Enforced: true, Hidden: []report.Value{}}}
 		},
 		ResolveAddress: func(ip string) ([]report.Resolution, error) {
 			if ip == "nowhere" {
 				return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an IP address", ip)
 			}
-			return []report.Resolution{{Quota: "connection", Unit: "connections/s", Level: "none", Enforced: true, Hidden: []report.Hidden{}}}, nil
+			return []report.Resolution{{Quota: "connection", Unit: "connections/s", Level: "none", Enforced: true, Hidden: []report.Value{}}}, nil
 		},
 		Reload:  func(context.Context) (string, error) { return "credentials reloaded: 2 users", nil },
 		Metrics: prometheus.NewRegistry(),

@@ -20,7 +20,7 @@ var responses = map[string]any{
 	"/v1/status": Status{}, "/v1/quotas": Quotas{}, "/v1/quotas/resolve": Resolution{}, "/v1/usage": Usage{},
 	"/v1/usage/peaks": Peaks{}, "/v1/bottlenecks": Bottlenecks{}, "/v1/policy": Policy{}, "/v1/tenants": Tenants{},
 	"/v1/history": History{}, "/v1/connections": Connections{}, "/v1/users": Users{}, "/v1/topics": Topics{},
-	"/v1/groups": Groups{}, "/v1/cluster": Cluster{}, "/v1/quotas/review": Review{},
+	"/v1/groups": Groups{}, "/v1/cluster": Cluster{}, "/v1/quotas/review": Review{}, "/v1/quotas/effects": Effects{},
 }
 
 // peerFields appear only in the responses that brokers send to each other.

@@ -9,6 +9,9 @@ const (
 	// that many seconds.
 	QuotaLifetime = "kaasd.lifetime.seconds"
 
+	// QuotaRestore is a key that an entry of AlterClientQuotas removes. In the user model, the entry's other
+	// removals then return their keys to the values of the files. The kafka model ignores it, as any unknown key.
+	QuotaRestore = "kaasd.restore"
 	// EntitySetBy is an entity type in a filter of DescribeClientQuotas. The response then has the
 	// lasting values as usual, and one more entry for each expiring value. Such an entry has a component
 	// of this type, which names the user who set the value, and the key QuotaEnd.

@@ -35,6 +35,7 @@ type Result struct {
 	Mistake string
 	// KeptByFile names the file whose quotas still apply, although the change has asked to remove them.
 	KeptByFile string
+	Lifted     []LiftedQuota // by key
 }
 
 // maxChanges is the number of values that one request may change, as in Kafka.
@@ -49,6 +50,7 @@ type change struct {
 	entries int // request entries that name the entity
 
 	lifetime time.Duration // of the values that ops set; 0 if they last
+	restores bool          // a removal returns its key to the file's value; see kafka.QuotaRestore
 	author   string
 
 	// Set by plan.
@@ -109,16 +111,24 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 	}
 	e.resolveHosts(ctx, changes)
 	for i := range changes {
-		c := &changes[i]
-		if c.result.Err == nil {
-			c.ops, c.lifetime, c.result.Err = model.CutLifetime(c.ops)
-		}
-		if c.result.Err == nil {
-			c.result.Err = e.model.CheckOps(c.entity, c.ops)
+		if c := &changes[i]; c.result.Err == nil {
+			e.checkOps(c)
 			e.checkNames(c)
 		}
 	}
 	return changes
+}
+
+// checkOps takes kaasd's own operations out of a change, and validates the others.
+func (e *Enforcer) checkOps(c *change) {
+	if i := slices.Index(c.ops, model.Op{Key: kafka.QuotaRestore, Remove: true}); i >= 0 && e.model.OverridesAllKeys {
+		c.ops = slices.Concat(c.ops[:i], c.ops[i+1:])
+		c.restores = true
+	}
+	c.ops, c.lifetime, c.result.Err = model.CutLifetime(c.ops)
+	if c.result.Err == nil {
+		c.result.Err = e.model.CheckOps(c.entity, c.ops)
+	}
 }
 
 // checkNames looks for a mistaken name in a change that sets a value. The user model rejects it. The kafka model
@@ -176,11 +186,12 @@ func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entit
 		}
 		s := stored(c.entity)
 		c.stored, c.expiring = s.Limits, e.withoutEnded(s)
-		if err := admin.check(c, base.get(c.entity)); err != nil {
+		l := layers{model: &e.model, entity: c.entity, files: base.files(c.entity)}.with(c.stored, c.expiring)
+		if err := admin.check(c, l); err != nil {
 			c.reject(err)
 			continue
 		}
-		e.merge(c, base.get(c.entity), now)
+		e.merge(c, l, now)
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue
 		}
@@ -205,12 +216,11 @@ func (e *Enforcer) plan(changes []change, now time.Time, stored func(kafka.Entit
 	return nil
 }
 
-// merge applies the operations to the expiring values, and then to those beneath.
-func (e *Enforcer) merge(c *change, base model.Limits, now time.Time) {
-	m := &e.model
-	c.result.Old = m.Combine(c.stored, base).Overlay(c.expiring)
+// merge applies the operations to the expiring values of l, and then to those beneath.
+func (e *Enforcer) merge(c *change, l layers, now time.Time) {
+	c.result.Old = l.effective()
 	ops := c.mergeExpiring(now)
-	next, touched, err := e.mergeLasting(c, ops, base)
+	next, touched, err := e.mergeLasting(c, ops, l)
 	if err != nil {
 		c.reject(err)
 		return
@@ -220,37 +230,56 @@ func (e *Enforcer) merge(c *change, base model.Limits, now time.Time) {
 		c.next = next
 		c.touched += touched
 	}
-	c.result.New = m.Combine(c.next, base).Overlay(c.nextExpiring)
-	// An override without values does not exist, so the file's quotas return at once.
-	if len(c.stored) == 0 && len(c.next) == 0 && touched > 0 && len(base) > 0 {
-		c.result.KeptByFile = e.baseFile(c.entity, slices.Min(slices.Collect(maps.Keys(base))))
+	l = l.with(c.next, c.nextExpiring)
+	c.result.New = l.effective()
+
+	files := l.inFiles()
+	for i := range e.model.Keys {
+		k := &e.model.Keys[i]
+		inFile := files.own(k)
+		switch {
+		case !inFile.isSet():
+		case len(c.stored) == 0 && len(c.next) == 0 && touched > 0:
+			// An override without values does not exist, so the file's quotas return at once.
+			c.result.KeptByFile = fileName(inFile.source)
+		case c.result.New[k.Name] == 0 && !maps.Equal(c.result.Old, c.result.New):
+			c.result.Lifted = append(c.result.Lifted, LiftedQuota{c.entity.User.Name, k.Name, inFile.limit, fileName(inFile.source)})
+		}
 	}
 }
 
 // mergeLasting applies ops to the lasting quotas (user model) or to the override alone (kafka model).
-func (e *Enforcer) mergeLasting(c *change, ops []model.Op, base model.Limits) (next model.Limits, touched int, err *kafka.Error) {
-	m := &e.model
+func (e *Enforcer) mergeLasting(c *change, ops []model.Op, l layers) (next model.Limits, touched int, err *kafka.Error) {
+	m, files := &e.model, l.inFiles()
+	base := files.effective()
 	next = model.Limits{}
 	if m.OverridesAllKeys {
-		maps.Copy(next, m.Combine(c.stored, base))
+		maps.Copy(next, l.lasting().effective())
 	} else {
 		maps.Copy(next, c.stored)
 	}
 	for _, op := range ops {
 		old, isSet := next[op.Key]
-		switch _, inBase := base[op.Key]; {
+		switch inFile, inBase := base[op.Key]; {
 		case !op.Remove:
 			if !isSet || old != op.Value || m.OverridesAllKeys {
 				next[op.Key] = op.Value
 				touched++
 			}
+		case inBase && c.restores:
+			next[op.Key] = inFile
+			touched++
 		case isSet:
 			delete(next, op.Key)
 			touched++
 		case inBase && !m.OverridesAllKeys:
+			k, _ := m.Key(op.Key)
 			return nil, 0, kafka.Errorf(kafka.InvalidRequest,
-				"%s of %s comes from the %s: change it there", op.Key, c.entity, e.baseFile(c.entity, op.Key))
+				"%s of %s comes from the %s: change it there", op.Key, c.entity, fileName(files.own(k).source))
 		}
+	}
+	if c.restores && len(ops) > 0 && maps.Equal(next, base) {
+		return nil, len(c.stored), nil // an override that repeats the files would hide their next change
 	}
 	return next, touched, nil
 }
@@ -260,23 +289,6 @@ type LiftedQuota struct {
 	User, Key string
 	Value     float64
 	File      string // "credentials file" or "policy file"
-}
-
-// Lifted returns the quotas of the files that do not apply after an accepted change, by key.
-func (e *Enforcer) Lifted(r Result) (lifted []LiftedQuota) {
-	entity, err := e.model.ParseEntity(r.Components)
-	if err != nil || !e.model.OverridesAllKeys || maps.Equal(r.Old, r.New) {
-		return nil
-	}
-	e.mu.RLock()
-	base := e.base.get(entity)
-	e.mu.RUnlock()
-	for _, key := range slices.Sorted(maps.Keys(base)) {
-		if _, applies := r.New[key]; !applies {
-			lifted = append(lifted, LiftedQuota{User: entity.User.Name, Key: key, Value: base[key], File: e.baseFile(entity, key)})
-		}
-	}
-	return lifted
 }
 
 func (c *change) reject(err *kafka.Error) {

@@ -42,7 +42,10 @@ func (e *Enforcer) concernsExpiring(changes []change) bool {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return slices.ContainsFunc(changes, func(c change) bool {
-		isExpiring := func(op model.Op) bool { return e.expiringValueOf(c.entity, op.Key) != nil }
+		active := e.activeExpiring(c.entity)
+		isExpiring := func(op model.Op) bool {
+			return slices.ContainsFunc(active, func(x model.Expiring) bool { return x.Key == op.Key })
+		}
 		return c.result.Err == nil && (c.lifetime > 0 || slices.ContainsFunc(c.ops, isExpiring))
 	})
 }

@@ -126,7 +126,7 @@ func TestValues(t *testing.T) {
 				switch {
 				case wantErr == "" && r.Err != nil:
 					t.Errorf("got %v, want no error", r.Err)
-				case wantErr == "" && (r.New[key] != c.value || e.lasting(kafka.UserEntity("u"))[key] != c.value):
+				case wantErr == "" && (r.New[key] != c.value || e.present().layers(kafka.UserEntity("u")).effective()[key] != c.value):
 					t.Errorf("stored %g", r.New[key])
 				case wantErr != "" && (r.Err == nil || r.Err.Code != kafka.InvalidRequest ||
 					!strings.Contains(r.Err.Message, wantErr) || !strings.Contains(r.Err.Message, key)):
@@ -186,7 +186,11 @@ func TestPrecedence(t *testing.T) {
 
 	// One of two file keys is removed: the other becomes the override.
 	r := alter(e, user("alice"), remove(producer))
-	if diff := cmp.Diff(Result{Components: user("alice"), Old: model.Limits{producer: 101, consumer: 200}, New: model.Limits{consumer: 200}}, r); diff != "" {
+	want := Result{
+		Components: user("alice"), Old: model.Limits{producer: 101, consumer: 200}, New: model.Limits{consumer: 200},
+		Lifted: []LiftedQuota{{"alice", producer, 101, "credentials file"}},
+	}
+	if diff := cmp.Diff(want, r); diff != "" {
 		t.Errorf("result (-want +got):\n%s", diff)
 	}
 	check(`user "alice": consumer_byte_rate=200`)
@@ -221,11 +225,11 @@ func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 	if _, hidden := e.SetCredentials(map[string]model.Limits{"alice": {key: 200}}, nil); hidden != 1 {
 		t.Errorf("%d users are hidden, want 1", hidden)
 	}
-	if got := e.lasting(kafka.UserEntity("alice"))[key]; got != 100 {
+	if got := e.present().layers(kafka.UserEntity("alice")).effective()[key]; got != 100 {
 		t.Errorf("after the file changed: limit = %g, want 100", got)
 	}
 	alter(e, user("alice"), remove(key))
-	if got := e.lasting(kafka.UserEntity("alice"))[key]; got != 200 {
+	if got := e.present().layers(kafka.UserEntity("alice")).effective()[key]; got != 200 {
 		t.Errorf("after the removal: limit = %g, want 200", got)
 	}
 }

@@ -1,7 +1,7 @@
 package quota
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"kaasd/internal/quota/bucket"
@@ -35,8 +35,11 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 		for _, t := range e.shared.topics {
 			topics = append(topics, t.limits[k])
 		}
-		r.Shared = append(r.Shared, e.observedLimitOf(user, clientID, k, now)...)
-		r.Shared = append(r.Shared, e.shared.appliedLimits(user, m, topics, k, now)...)
+		for _, l := range e.appliedLimits(usage.Key{User: user, ClientID: clientID}, m, topics, k, now) {
+			if l.Scope != report.ScopeQuota || l.Mode == policy.ModeObserve {
+				r.Shared = append(r.Shared, l)
+			}
+		}
 	}
 	if m.pool != nil {
 		r.Shared = append(r.Shared, m.pool.applied(m.pool.request, e.clock, now)...)
@@ -53,8 +56,10 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 	}
 	members := "all clients of " + user + " in no pool"
 	if m.pool != nil {
-		members = m.pool.members()
 		limits = m.pool.applied(m.pool.limits[k], s.clock, now)
+	}
+	if m.pool.hasShare() {
+		members = m.pool.members()
 	}
 	if total := &s.totals[k]; total.rate > 0 {
 		a := report.AppliedLimit{
@@ -118,29 +123,37 @@ func (l *sharedLimit) appendApplied(limits []report.AppliedLimit, sharedBy strin
 	return append(limits, a)
 }
 
-// ownLimit describes a client's own quota. The result has at most one element.
-func (e *Enforcer) ownLimit(c usage.Key, k model.Kind, now int64) []report.AppliedLimit {
+// appliedLimits describes everything that limits a client in one direction: its enforced quota, its observed one,
+// and its shared limits with the given topic rules. The caller holds sharedState.mu.
+func (e *Enforcer) appliedLimits(c usage.Key, m membership, topics []*sharedLimit, k model.Kind, now int64) (all []report.AppliedLimit) {
+	client := clientEntity(c.User, c.ClientID)
 	e.mu.RLock()
-	defer e.mu.RUnlock()
-	by := e.matchClient(c.User, c.ClientID)[k]
-	if by == nil {
-		return nil
+	l := e.present().limits(client, &e.model.Keys[k])
+	for _, x := range [...]value{l.enforced, l.observed} {
+		if !x.isSet() {
+			continue
+		}
+		owner := e.ownerOf(x, client)
+		limit := report.AppliedLimit{
+			Quota: k.String(), Scope: report.ScopeQuota, Limit: x.limit, Mode: report.ModeName(x.observed), Source: x.source,
+			Level: e.levelOf(x), Entity: new(report.NameOf(x.entity)), SharedBy: model.SharedBy(owner), BurstSeconds: x.burst.Seconds(),
+		}
+		if x.observed {
+			limit.Utilisation = e.observer.rate(observedKey{owner, k}, e.clock, now) / x.limit
+		} else if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
+			limit.Utilisation = a.buckets[k].Rates(a.buckets[k].Totals(), now).Units / x.limit
+		}
+		if !x.observed {
+			limit.Expiry = e.expiryOf(&l)
+		}
+		all = append(all, limit)
 	}
-	owner := e.model.OwnerFor(by.owner, c.User, c.ClientID)
-	limit := report.AppliedLimit{
-		Quota: k.String(), Scope: report.ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.Keys[k]),
-		Level: e.model.LevelName(by.level), Entity: new(report.NameOf(by.owner)), SharedBy: model.SharedBy(owner),
-		BurstSeconds: e.burst(by.owner, k).Seconds(), Expiry: e.expiry(by.owner, &e.model.Keys[k]),
-	}
-	if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
-		b := a.buckets[k]
-		limit.Utilisation = b.Rates(b.Totals(), now).Units / limit.Limit
-	}
-	return []report.AppliedLimit{limit}
+	e.mu.RUnlock()
+	return append(all, e.shared.appliedLimits(c.User, m, topics, k, now)...)
 }
 
-// bindingLimit returns the value of ClientTraffic.Limit. The caller holds sharedState.mu.
-func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best *report.AppliedLimit) {
+// bindingLimits returns the values of ClientTraffic.Limit and Observed. The caller holds sharedState.mu.
+func (e *Enforcer) bindingLimits(r *clientRecord, k model.Kind, now int64) (limit, observed *report.AppliedLimit) {
 	cause, throttled := r.Causes.Longest(now, k)
 	shared, _ := cause.Limit.(*sharedLimit)
 	scope, name := shared.Scope()
@@ -150,17 +163,25 @@ func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best 
 	} else if last := r.State.lastTopic[k].Load(); last != nil {
 		topics = append(topics, last)
 	}
-	limits := slices.Concat(e.ownLimit(r.Key, k, now), e.observedLimitOf(r.User, r.ClientID, k, now),
-		e.shared.appliedLimits(r.User, r.State.membership, topics, k, now))
-	for i := range limits {
-		switch l := &limits[i]; {
-		case throttled && l.Scope == scope && l.Name == name && l.Mode == policy.ModeEnforce:
+	tighter := func(best, l *report.AppliedLimit) *report.AppliedLimit {
+		if best == nil || cmp.Or(cmp.Compare(l.Utilisation, best.Utilisation), cmp.Compare(best.Limit, l.Limit)) > 0 {
 			return l
-		case best == nil, l.Utilisation > best.Utilisation, l.Utilisation == best.Utilisation && l.Limit < best.Limit:
-			best = l
+		}
+		return best
+	}
+	var throttling, enforced *report.AppliedLimit
+	all := e.appliedLimits(r.Key, r.State.membership, topics, k, now)
+	for i := range all {
+		switch l := &all[i]; {
+		case l.Mode == policy.ModeObserve:
+			observed = tighter(observed, l)
+		case throttled && l.Scope == scope && l.Name == name:
+			throttling = l
+		default:
+			enforced = tighter(enforced, l)
 		}
 	}
-	return best
+	return cmp.Or(throttling, enforced, observed), observed
 }
 
 // Scope implements usage.Limit. A nil limit stands for the client's own quota.
@@ -178,8 +199,9 @@ func (e *Enforcer) utilization(r *clientRecord, now int64) (highest float64) {
 		if r.Bytes[k].Status(e.clock, now).Rate == 0 {
 			continue
 		}
-		if l := e.bindingLimit(r, k, now); l != nil {
-			highest = max(highest, l.Utilisation)
+		limit, observed := e.bindingLimits(r, k, now)
+		if limit != nil {
+			highest = max(highest, limit.Utilisation, cmp.Or(observed, limit).Utilisation)
 		}
 	}
 	return highest

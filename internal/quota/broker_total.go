@@ -48,7 +48,7 @@ type brokerTotal struct {
 // tenantShares is what a pool, or a user in no pool, gets of the broker total.
 type tenantShares struct {
 	weight      float64
-	connections int
+	connections int // of a user; see pool.open
 	shares      [model.Directions]share
 }
 
@@ -62,9 +62,13 @@ func (s *sharedState) newTenant(weight float64, now int64) *tenantShares {
 	return t
 }
 
-// tenantOf returns nil for a user who is in no pool and has no tenant yet.
+// hasShare reports whether the clients of p, which may be nil, have one share together. A pool of the file that
+// is only observed must slow nobody, so its users keep their own.
+func (p *pool) hasShare() bool { return p != nil && (!p.Observe || p.Stored != nil) }
+
+// tenantOf returns nil for a user who has a share of its own, and no tenant yet.
 func (s *sharedState) tenantOf(user string, p *pool) *tenantShares {
-	if p != nil {
+	if p.hasShare() {
 		return p.tenant
 	}
 	return s.users[user]

@@ -92,6 +92,11 @@ func (c *Client) NoteSuccess(api string, now time.Time, isAllowed func(kafka.Ope
 // BeginWait shows the client as waiting, but not as throttled, until End is called on the result.
 func (c *Client) BeginWait(cause turns.Cause) turns.Wait { return c.record.Waits.Begin(cause) }
 
+// AddWait is turns.Waits.Add for the client.
+func (c *Client) AddWait(cause turns.Cause, wait time.Duration, end time.Time) {
+	c.record.Waits.Add(cause, wait, end)
+}
+
 // Charge takes n units from the balance, which may become negative, and returns the
 // throttle that repays the whole debt. Bytes are also charged to the client's pool and
 // to its share of the broker total, and the longest throttle applies. A pool spares a

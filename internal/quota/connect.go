@@ -60,7 +60,7 @@ func (l *clientLimits) addStatusConnections(n int) {
 }
 
 // connections returns the connections that max_connections counts.
-func (p *pool) connections() int { return p.tenant.connections - p.statusConnections }
+func (p *pool) connections() int { return p.open - p.statusConnections }
 
 // rematch applies a new policy to a client. One that has lost its stored tenant is forgotten once
 // it has disconnected, or a deleted tenant would live on as users in no pool. The caller holds mu.

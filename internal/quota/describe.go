@@ -23,19 +23,17 @@ func (e *Enforcer) Describe(f model.Filter) ([]Entry, error) { return e.Describe
 // DescribeUsers is Describe, but unless users is nil, it searches only the defaults and the entities
 // whose user matches a pattern; see sorted.List.Matching.
 func (e *Enforcer) DescribeUsers(f model.Filter, users []string) ([]Entry, error) {
-	return e.describe(f, users, func(lasting model.Limits, expiring []model.Expiring) Entry {
-		return Entry{Values: lasting.Overlay(expiring).Values()}
-	})
+	return e.describe(f, users, func(l layers) Entry { return Entry{Values: l.effective().Values()} })
 }
 
 // DescribeLayers is DescribeUsers, but returns the expiring values apart from those beneath.
 func (e *Enforcer) DescribeLayers(f model.Filter, users []string) ([]Entry, error) {
-	return e.describe(f, users, func(lasting model.Limits, expiring []model.Expiring) Entry {
-		return Entry{Values: lasting.Values(), Expiring: expiring}
+	return e.describe(f, users, func(l layers) Entry {
+		return Entry{Values: l.lasting().effective().Values(), Expiring: l.activeExpiring()}
 	})
 }
 
-func (e *Enforcer) describe(f model.Filter, users []string, entryOf func(model.Limits, []model.Expiring) Entry) ([]Entry, error) {
+func (e *Enforcer) describe(f model.Filter, users []string, entryOf func(layers) Entry) ([]Entry, error) {
 	if err := e.model.CheckFilter(f); err != nil {
 		return nil, err
 	}
@@ -43,8 +41,7 @@ func (e *Enforcer) describe(f model.Filter, users []string, entryOf func(model.L
 	defer e.mu.RUnlock()
 	var entries []Entry
 	for _, entity := range slices.SortedFunc(e.model.SelectEntities(f, e.entities(users)), model.CompareEntities) {
-		if lasting, expiring := e.lasting(entity), e.activeExpiring(entity); len(lasting)+len(expiring) > 0 {
-			entry := entryOf(lasting, expiring)
+		if entry := entryOf(e.present().layers(entity)); len(entry.Values)+len(entry.Expiring) > 0 {
 			entry.Components = model.ComponentsOf(entity)
 			entries = append(entries, entry)
 		}
@@ -93,7 +90,7 @@ func (e *Enforcer) allEntities(yield func(kafka.Entity) bool) {
 		}
 	}
 	for _, a := range e.accounts.all {
-		onlyOverridden := a.configured && e.base.get(a.owner) == nil
+		onlyOverridden := a.configured && !e.base.has(a.owner)
 		if onlyOverridden && !yield(a.owner) {
 			return
 		}

@@ -48,7 +48,7 @@ type Enforcer struct {
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
 	mu            sync.RWMutex
-	base          baseQuotas
+	base          *baseQuotas
 	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
 	overrideBytes int                         // sum of overrideSize
 	expiring      map[kafka.Entity][]expiringValue
@@ -77,6 +77,7 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 		log:       log.Named("quota"),
 		audit:     log.Named("audit"),
 		expiring:  map[kafka.Entity][]expiringValue{},
+		base:      &baseQuotas{},
 		clock:     bucket.Clock{Start: time.Now()},
 		lookup:    net.DefaultResolver.LookupNetIP,
 		addresses: map[kafka.Entity]netip.Addr{},

@@ -16,7 +16,6 @@ import (
 	"kaasd/internal/limit"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-	"kaasd/internal/quota/report"
 )
 
 // An expiring value is in the Store in both models. It ends in two steps:
@@ -41,38 +40,17 @@ func (x *expiringValue) remaining(now, unixMilli int64) time.Duration {
 }
 
 // activeExpiring returns the expiring values that apply to an entity. The caller holds mu.
-func (e *Enforcer) activeExpiring(entity kafka.Entity) (active []model.Expiring) {
-	if len(e.expiring) == 0 {
-		return nil
-	}
-	for _, x := range e.expiring[entity] {
-		if _, known := e.model.Key(x.Key); known && !x.ended {
+func (e *Enforcer) activeExpiring(entity kafka.Entity) []model.Expiring {
+	return layers{model: &e.model, expiring: e.expiring[entity]}.activeExpiring()
+}
+
+func (l layers) activeExpiring() (active []model.Expiring) {
+	for _, x := range l.expiring {
+		if _, known := l.model.Key(x.Key); known && !x.ended {
 			active = append(active, x.Expiring)
 		}
 	}
 	return active
-}
-
-// expiringValueOf returns the active expiring value of one key, or nil. The caller holds mu.
-func (e *Enforcer) expiringValueOf(entity kafka.Entity, key string) *model.Expiring {
-	if len(e.expiring) == 0 {
-		return nil
-	}
-	values := e.expiring[entity]
-	for i := range values {
-		if x := &values[i]; x.Key == key && !x.ended {
-			return &x.Expiring
-		}
-	}
-	return nil
-}
-
-// expiry describes the end of an entity's effective value, or returns nil if that lasts. The caller holds mu.
-func (e *Enforcer) expiry(entity kafka.Entity, k *model.Key) *report.Expiry {
-	if x := e.expiringValueOf(entity, k.Name); x != nil {
-		return &report.Expiry{At: time.UnixMilli(x.End).UTC(), SetBy: x.By}
-	}
-	return nil
 }
 
 // setExpiring replaces an entity's expiring values, without updating its account. The caller holds mu.
@@ -121,7 +99,7 @@ func (e *Enforcer) endExpired(now, unixMilli int64) (next time.Duration, hasEnde
 			hasEnded = hasEnded || x.ended
 		}
 	}
-	e.refresh(changed, now)
+	e.refresh(changed, false, now)
 	return next, hasEnded
 }
 

@@ -91,7 +91,15 @@ func (e *Enforcer) updateBucket(a *account, k model.Kind, now int64) {
 	by, rate := e.matchOwner(a.owner, k), model.Unlimited
 	if by != nil {
 		rate = by.limits[k]
-		rule = rule.WithBurst(e.burst(by.owner, k))
+	}
+	if by != nil && (e.base.longestBurst > 0 || len(e.expiring) > 0) {
+		v, key := e.present(), &e.model.Keys[k]
+		l := v.layersOf(by.owner, by.override)
+		x := l.own(key)
+		rule = rule.WithBurst(v.burstOf(x, key))
+		if x.end != nil {
+			rule.EndsAt = x.end.deadline
+		}
 	}
 	b := a.buckets[k]
 	if b == nil {

@@ -43,24 +43,15 @@ func (e *Enforcer) matchClient(user, clientID string) (by [model.Kinds]*account)
 	return by
 }
 
-// visitAll calls visit for the accounts that match all clients of an entity, in order of precedence. It
-// skips levels that need a name the entity lacks. The caller holds mu.
-func (e *Enforcer) visitAll(entity kafka.Entity, visit func(*account)) {
-	for i := range e.model.Levels {
-		if e.countByLevel[i] > 0 && e.model.Levels[i].AppliesTo(entity) {
-			e.visitLevel(i, entity.User.Name, entity.ClientID.Name, visit)
+// matchAll returns the first account with a quota of kind k that matches all clients of an entity, or nil. The
+// caller holds mu.
+func (e *Enforcer) matchAll(entity kafka.Entity, k model.Kind) *account {
+	for matching := range e.present().entities(entity) {
+		if a := e.accounts.get(matching); a != nil && a.limits[k] > 0 {
+			return a
 		}
 	}
-}
-
-// matchAll returns the first account of visitAll that has a quota of kind k, or nil.
-func (e *Enforcer) matchAll(entity kafka.Entity, k model.Kind) (by *account) {
-	e.visitAll(entity, func(a *account) {
-		if by == nil && a.limits[k] > 0 {
-			by = a
-		}
-	})
-	return by
+	return nil
 }
 
 // matchOwner returns the account whose quota limits owner's bucket. Clients that a more specific

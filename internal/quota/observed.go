@@ -6,22 +6,14 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
-	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 )
 
 // An observed quota counts the bytes that it would delay, and changes nothing for any client. It has
 // no account, so it hides no enforced quota and takes none of their token buckets. Each owner gets a
 // sharedLimit in observe mode instead, as a pool does.
-
-// observedQuota is one direction of an observed quota in a file.
-type observedQuota struct {
-	entity kafka.Entity
-	rate   float64
-	burst  time.Duration // 0 is the model's
-	source string
-}
 
 // observedLimits holds the token buckets of observed quotas. They are created when a client needs one.
 type observedLimits struct {
@@ -40,29 +32,13 @@ type observedLimit struct {
 	history report.ExcessHistory
 }
 
-// matchObserved returns the observed quota that would apply to a client if it were enforced. An
-// enforced quota of higher precedence would hide it. One of the same entity does not, because a lower
-// limit is tried beside today's. The caller holds mu.
-func (e *Enforcer) matchObserved(user, clientID string, k model.Kind) (q observedQuota, found bool) {
-	if e.base.observedCount == 0 {
-		return q, false
-	}
-	var enforced kafka.Entity
-	if by := e.matchClient(user, clientID)[k]; by != nil {
-		enforced = by.owner
-	}
-	for entity := range e.model.EntitiesOf(user, clientID, e.base.observesPrefix || enforced.ClientID.Prefix) {
-		if q, found = e.base.observed(entity, k); found || entity == enforced {
-			break
-		}
-	}
-	return q, found
-}
-
 // bindObserved returns the limit that counts a client's excess, or nil. The caller holds mu.
 func (e *Enforcer) bindObserved(user, clientID string, k model.Kind) *sharedLimit {
-	q, found := e.matchObserved(user, clientID, k)
-	if !found {
+	if e.base.observedCount == 0 {
+		return nil
+	}
+	q := e.present().limits(clientEntity(user, clientID), &e.model.Keys[k]).observed
+	if !q.isSet() {
 		return nil
 	}
 	o := &e.observer
@@ -79,7 +55,7 @@ func (e *Enforcer) bindObserved(user, clientID string, k model.Kind) *sharedLimi
 		l = &observedLimit{sharedLimit: newSharedLimit(e.meters[k], report.ScopeQuota, key.owner.String(), now)}
 		o.limits[key] = l
 	}
-	l.configure(q.rate, e.model.Rules[k].WithBurst(q.burst).Burst, true, now)
+	l.configure(q.limit, e.model.Rules[k].WithBurst(q.burst).Burst, true, now)
 	if !exists {
 		l.bucket.Backdate(time.Minute) // the request that creates it is charged at its arrival time
 	}
@@ -137,24 +113,12 @@ func (e *Enforcer) scrapeExcess(now time.Time) []report.Excess {
 	})
 }
 
-// observedLimitOf describes a client's observed quota. The result has at most one element.
-func (e *Enforcer) observedLimitOf(user, clientID string, k model.Kind, now int64) []report.AppliedLimit {
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	q, found := e.matchObserved(user, clientID, k)
-	if !found {
-		return nil
+// rate returns the bytes per second that an observed quota counts.
+func (o *observedLimits) rate(key observedKey, c bucket.Clock, now int64) float64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if l := o.limits[key]; l != nil {
+		return l.traffic.Status(c, now).Rate
 	}
-	owner := e.model.OwnerFor(q.entity, user, clientID)
-	limit := report.AppliedLimit{
-		Quota: k.String(), Scope: report.ScopeQuota, Limit: q.rate, Mode: policy.ModeObserve, Source: q.source,
-		Level: e.model.LevelName(e.model.LevelOf(q.entity)), Entity: new(report.NameOf(q.entity)),
-		SharedBy: model.SharedBy(owner), BurstSeconds: q.burst.Seconds(),
-	}
-	e.observer.mu.Lock()
-	defer e.observer.mu.Unlock()
-	if l := e.observer.limits[observedKey{owner, k}]; l != nil {
-		limit.Utilisation = l.traffic.Status(e.clock, now).Rate / q.rate
-	}
-	return []report.AppliedLimit{limit}
+	return 0
 }

@@ -136,9 +136,11 @@ func TestBurstComesWithItsRate(t *testing.T) {
 			t.Error("throttled within the burst")
 		}
 		later = later.Add(time.Hour)
-		setQuotaAt(t, e, later, "user=a", kafka.ProducerByteRate, 2000)
+		setQuotaAt(t, e, later, "user=a", kafka.ProducerByteRate, 4000)
+		check("after a raise", time.Minute, 30*time.Second)
+		setQuotaAt(t, e, later, "user=a", kafka.ProducerByteRate, 1999)
 		if !c.Charge(model.Produce, 30_000, later).Muted() {
-			t.Error("an override did not take effect at once")
+			t.Error("a lower override did not take effect at once")
 		}
 	})
 }
@@ -187,8 +189,8 @@ func TestReportsShowAnObservedQuota(t *testing.T) {
 		time.Sleep(time.Minute + time.Millisecond)
 		row := s.e.Usage(time.Now(), report.UsageFilter{}).Clients[0].Produce
 		s.within(2, "excess", row.ExcessRate, 20_000)
-		s.within(2, "use", row.Limit.Utilisation, 3)
-		if row.Limit.Mode != policy.ModeObserve || row.Limit.Scope != report.ScopeQuota || row.ThrottledRequests > 0 {
+		s.within(2, "use", row.Observed.Utilisation, 3)
+		if row.Limit.Limit != 1e6 || row.Observed.Mode != policy.ModeObserve || row.Observed.Scope != report.ScopeQuota || row.ThrottledRequests > 0 {
 			s.Errorf("got %+v with the limit %+v", row, row.Limit)
 		}
 		if shared := s.e.ResolveShared("a", "").Shared; len(shared) != 1 || shared[0].Limit != 10_000 || shared[0].Level != "user" {

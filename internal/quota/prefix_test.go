@@ -82,7 +82,7 @@ func TestFiltersTellPrefixesFromClientIDs(t *testing.T) {
 func TestPrefixIsReportedApartFromTheClientID(t *testing.T) {
 	e := newKafka()
 	setQuota(t, e, "user=u, client-id-prefix=a", kafka.ProducerByteRate, 100)
-	got := e.ownLimit(usage.Key{User: "u", ClientID: "a1"}, model.Produce, 0)[0]
+	got := e.appliedLimits(usage.Key{User: "u", ClientID: "a1"}, membership{}, nil, model.Produce, 0)[0]
 	want := report.EntityName{User: new("u"), ClientIDPrefix: new("a")}
 	if diff := cmp.Diff(&want, got.Entity); diff != "" || got.Level != "user+client-id-prefix" {
 		t.Errorf("got level %s and entity (-want +got):\n%s", got.Level, diff)

@@ -1,11 +1,13 @@
 package quota
 
 import (
-	"net/netip"
+	"iter"
 	"slices"
+	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 )
 
@@ -13,29 +15,8 @@ import (
 func (e *Enforcer) Resolve(user, clientID string) []report.Resolution {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	resolutions := make([]report.Resolution, 0, len(e.model.Keys))
-	for i := range e.model.Keys {
-		if k := &e.model.Keys[i]; !k.ForIP {
-			resolutions = append(resolutions, e.resolve(k, user, clientID))
-		}
-	}
-	return resolutions
-}
-
-func (e *Enforcer) resolve(k *model.Key, user, clientID string) report.Resolution {
-	r := report.Resolution{Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced, Hidden: []report.Hidden{}}
-	for i := range e.model.Levels {
-		if e.model.Levels[i].IsForIP() {
-			continue
-		}
-		e.visitLevel(i, user, clientID, func(a *account) {
-			if e.addValues(&r, k, a.owner) {
-				r.SharedBy = model.SharedBy(e.model.OwnerFor(a.owner, user, clientID))
-				r.BurstSeconds = e.burst(a.owner, k.Kind).Seconds()
-			}
-		})
-	}
-	return r
+	client := clientEntity(user, clientID)
+	return e.present().resolve(client, e.present().entities(client))
 }
 
 // ResolveAddress returns the quotas for connections from an IP address. Host names are
@@ -47,60 +28,102 @@ func (e *Enforcer) ResolveAddress(ip string) ([]report.Resolution, error) {
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
+	entities := append(slices.Clone(e.aliases[address]), model.IPDefault)
+	if by := e.matchAddress(address); by != nil {
+		i := slices.Index(entities, by.owner)
+		entities = slices.Insert(slices.Delete(entities, i, i+1), 0, by.owner)
+	}
+	return e.present().resolve(model.AddressEntity(address), slices.Values(entities)), nil
+}
+
+// resolve formats the limits of each key that the clients of an entity can have.
+func (v view) resolve(of kafka.Entity, entities iter.Seq[kafka.Entity]) []report.Resolution {
+	e := v.enforcer
 	resolutions := []report.Resolution{}
 	for i := range e.model.Keys {
-		if k := &e.model.Keys[i]; k.ForIP {
-			resolutions = append(resolutions, e.resolveAddress(k, address))
+		k := &e.model.Keys[i]
+		if k.ForIP != of.IP.Present {
+			continue
 		}
+		l := v.limitsAmong(entities, k)
+		r := report.Resolution{
+			Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced,
+			Observed: e.describeValue(l.observed), Expiry: e.expiryOf(&l), Hidden: []report.Value{},
+		}
+		if x := e.describeValue(l.enforced); x != nil {
+			r.Limit, r.Level, r.Source = &x.Limit, x.Level, x.Source
+			r.ClientIDPrefix, r.BurstSeconds = x.ClientIDPrefix, x.BurstSeconds
+			r.SharedBy = e.sharedBy(l.enforced, of)
+		}
+		for _, x := range l.hidden {
+			hidden := e.describeValue(x)
+			hidden.HiddenBy = e.hiddenBy(&l, x)
+			r.Hidden = append(r.Hidden, *hidden)
+		}
+		resolutions = append(resolutions, r)
 	}
-	return resolutions, nil
+	return resolutions
 }
 
-func (e *Enforcer) resolveAddress(k *model.Key, address netip.Addr) report.Resolution {
-	r := report.Resolution{Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced, Hidden: []report.Hidden{}}
-	by := e.matchAddress(address)
-	if by == nil {
-		return r
+// describeValue returns nil for no value.
+func (e *Enforcer) describeValue(x value) *report.Value {
+	if !x.isSet() {
+		return nil
 	}
-	e.addValues(&r, k, by.owner)
-	r.SharedBy = model.SharedBy(model.AddressEntity(address))
-	for _, entity := range append(slices.Clone(e.aliases[address]), model.IPDefault) {
-		if entity != by.owner {
-			e.addValues(&r, k, entity)
-		}
+	v := &report.Value{Limit: x.limit, Level: e.levelOf(x), Source: x.source, BurstSeconds: x.burst.Seconds()}
+	if x.observed {
+		v.Mode = policy.ModeObserve
 	}
-	return r
+	if x.entity.ClientID.Prefix {
+		v.ClientIDPrefix = x.entity.ClientID.Name
+	}
+	return v
 }
 
-// addValues adds an entity's values for k to r. The first value becomes the limit and
-// later ones are hidden. It reports whether it set the limit.
-func (e *Enforcer) addValues(r *report.Resolution, k *model.Key, entity kafka.Entity) (decides bool) {
-	level := e.model.LevelName(e.model.LevelOf(entity))
-	source := e.source(entity, k)
-	var prefix string
-	if entity.ClientID.Prefix {
-		prefix = entity.ClientID.Name
+func (e *Enforcer) levelOf(x value) string { return e.model.LevelName(e.model.LevelOf(x.entity)) }
+
+// expiryOf describes the end of the enforced value, or returns nil if that lasts.
+func (e *Enforcer) expiryOf(l *limits) *report.Expiry {
+	end := l.enforced.end
+	if end == nil {
+		return nil
 	}
-	hide := func(limit float64, source string) {
-		r.Hidden = append(r.Hidden, report.Hidden{Limit: limit, Level: level, Source: source, ClientIDPrefix: prefix})
+	return &report.Expiry{At: time.UnixMilli(end.End).UTC(), SetBy: end.By, Then: e.describeValue(l.then)}
+}
+
+// ownerOf returns the owner of the token bucket that a value gives a client.
+func (e *Enforcer) ownerOf(x value, client kafka.Entity) kafka.Entity {
+	if client.IP.Present {
+		return client
 	}
-	if v, ok := e.value(entity, k); ok {
-		if decides = r.Limit == nil; decides {
-			r.Limit, r.Level, r.Source = &v, level, source
-			r.ClientIDPrefix = prefix
-			r.Expiry = e.expiry(entity, k)
-		} else {
-			hide(v, source)
-		}
+	return e.model.OwnerFor(x.entity, client.User.Name, client.ClientID.Name)
+}
+
+// sharedBy is empty unless of is a single client or an address.
+func (e *Enforcer) sharedBy(x value, of kafka.Entity) string {
+	if typ := model.OwnerTypeOf(of); typ != model.OwnerPair && typ != model.OwnerAddress {
+		return ""
 	}
-	if h, ok := e.override(entity).Get(k.Name); ok && e.expiringValueOf(entity, k.Name) != nil {
-		hide(h, report.SourceOverride)
+	return model.SharedBy(e.ownerOf(x, of))
+}
+
+// hiddenBy names what takes the place of a hidden value: another source of its entity, or another level.
+func (e *Enforcer) hiddenBy(l *limits, hidden value) string {
+	by := l.enforced
+	if hidden.observed && l.observed.isSet() {
+		by = l.observed
 	}
-	if h, ok := e.base.credentials(entity)[k.Name]; ok && source != report.SourceBase {
-		hide(h, report.SourceBase)
+	switch {
+	case hidden.masked:
+		return report.ByOverride
+	case by.entity != hidden.entity && by.entity.ClientID.Prefix:
+		return e.levelOf(by) + " " + by.entity.ClientID.Name
+	case by.entity != hidden.entity:
+		return e.levelOf(by)
+	case by.end != nil:
+		return report.ByExpiringValue
+	case by.isOverride():
+		return report.ByOverride
 	}
-	if h, ok := e.base.file.Quotas[entity][k.Name]; ok && source != report.SourcePolicy {
-		hide(h, report.SourcePolicy)
-	}
-	return decides
+	return "the " + fileName(by.source)
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
@@ -30,7 +29,7 @@ func (e *Enforcer) Review(logins []string, peaks usage.Peaks, only *string) repo
 	}
 	for i, user := range users {
 		row := report.Reviewed{Entity: report.EntityName{User: &users[i]}, Pool: e.poolOf(user)}
-		r.Add(row, findPeak(peaks.Users, user), e.userRate(user, model.Produce), e.userRate(user, model.Fetch))
+		r.Add(row, findPeak(peaks.Users, user), e.reviewedRate(kafka.UserEntity(user), model.Produce), e.reviewedRate(kafka.UserEntity(user), model.Fetch))
 	}
 	for _, entity := range others {
 		peak := findPeak(peaks.ClientIDs, entity.ClientID.Name)
@@ -38,7 +37,7 @@ func (e *Enforcer) Review(logins []string, peaks usage.Peaks, only *string) repo
 			peak = peakOfPrefix(peaks, entity.ClientID.Name)
 		}
 		row := report.Reviewed{Entity: report.NameOf(entity)}
-		r.Add(row, peak, e.entityRate(entity, model.Produce), e.entityRate(entity, model.Fetch))
+		r.Add(row, peak, e.reviewedRate(entity, model.Produce), e.reviewedRate(entity, model.Fetch))
 	}
 	r.Produce.Peak, r.Fetch.Peak = peaks.Total.Produce, peaks.Total.Fetch
 	e.shared.mu.Lock()
@@ -64,7 +63,7 @@ func (e *Enforcer) entitiesWithRates() (users []string, others []kafka.Entity) {
 			add(a.owner)
 		}
 	}
-	for entity := range e.base.file.Observed {
+	for entity := range e.base.policy.Observed {
 		add(entity)
 	}
 	users = slices.AppendSeq(users, maps.Keys(e.base.userRates))
@@ -73,44 +72,26 @@ func (e *Enforcer) entitiesWithRates() (users []string, others []kafka.Entity) {
 	return users, slices.Compact(others)
 }
 
-// userRate returns the quotas of a user's clients that have none for their client ID.
-func (e *Enforcer) userRate(user string, k model.Kind) (rate report.ReviewedRate) {
+// reviewedRate returns the quotas of an entity's clients that have none of a stronger level.
+func (e *Enforcer) reviewedRate(entity kafka.Entity, k model.Kind) (rate report.ReviewedRate) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	limit := func(value float64, setOn kafka.Entity) report.ReviewedLimit {
-		if setOn == kafka.UserEntity(user) {
-			return report.ReviewedLimit{Limit: value}
+	l := e.present().limits(entity, &e.model.Keys[k])
+	if !isUser(entity) && !l.has(entity) {
+		return rate
+	}
+	reviewed := func(x value) report.ReviewedLimit {
+		limit := report.ReviewedLimit{Limit: x.limit, Source: x.source, BurstSeconds: x.burst.Seconds()}
+		if x.isSet() && x.entity != entity {
+			limit.Level = e.levelOf(x)
 		}
-		return report.ReviewedLimit{Limit: value, Level: e.model.LevelName(e.model.LevelOf(setOn))}
+		return limit
 	}
-	if by := e.matchClient(user, "")[k]; by != nil {
-		rate.Enforced = limit(by.limits[k], by.owner)
-		rate.Enforced.EndsAt = e.endOf(by.owner, k)
-	}
-	if q, found := e.matchObserved(user, "", k); found {
-		rate.Observed = limit(q.rate, q.entity)
+	rate.Enforced, rate.Observed = reviewed(l.enforced), reviewed(l.observed)
+	if expiry := e.expiryOf(&l); expiry != nil {
+		rate.Enforced.EndsAt, rate.Enforced.Then = expiry.At, expiry.Then
 	}
 	return rate
-}
-
-// entityRate returns the quotas that are set on an entity.
-func (e *Enforcer) entityRate(entity kafka.Entity, k model.Kind) (rate report.ReviewedRate) {
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	if a := e.accounts.get(entity); a != nil {
-		rate.Enforced = report.ReviewedLimit{Limit: a.limits[k], EndsAt: e.endOf(entity, k)}
-	}
-	observed, _ := e.base.observed(entity, k)
-	rate.Observed.Limit = observed.rate
-	return rate
-}
-
-// endOf returns the zero time unless the entity's value expires. The caller holds mu.
-func (e *Enforcer) endOf(entity kafka.Entity, k model.Kind) time.Time {
-	if x := e.expiry(entity, &e.model.Keys[k]); x != nil {
-		return x.At
-	}
-	return time.Time{}
 }
 
 func (e *Enforcer) poolOf(user string) string {

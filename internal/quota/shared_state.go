@@ -46,6 +46,7 @@ type pool struct {
 	rejected int64                      // connections
 	clients  map[*clientRecord]struct{} // see setMembership
 
+	open              int // connections
 	statusConnections int // the sum over clients
 }
 
@@ -62,6 +63,7 @@ type membership struct {
 
 // binding lists the shared limits that a client is charged to. It is immutable.
 type binding struct {
+	pool   *pool
 	tenant *tenantShares
 	limits [sharedKinds][]*sharedLimit // of its pool and its share
 	topics [model.Directions]*topicIndex
@@ -73,6 +75,9 @@ var unbound = &binding{}
 func (b *binding) addConnections(n int) {
 	if b.tenant != nil {
 		b.tenant.connections += n
+	}
+	if b.pool != nil {
+		b.pool.open += n
 	}
 }
 
@@ -203,7 +208,7 @@ func (s *sharedState) bind(r *clientRecord, now int64) *binding {
 	if r.State.exempt || r.State.pool == nil && len(s.topics) == 0 && !s.hasTotal() {
 		return unbound
 	}
-	b := &binding{topics: s.index, tenant: s.tenantOf(r.User, r.State.pool)}
+	b := &binding{pool: r.State.pool, topics: s.index, tenant: s.tenantOf(r.User, r.State.pool)}
 	if b.tenant == nil && s.hasTotal() {
 		b.tenant = s.newTenant(userWeight, now)
 		s.users[r.User] = b.tenant

@@ -72,7 +72,10 @@ func (s *sharedState) poolStatus(p *pool, now int64) report.PoolStatus {
 	}
 	for k, direction := range []*report.SharedStatus{&status.Produce, &status.Fetch} {
 		share := &p.tenant.shares[k]
-		direction.Share, direction.ShareThrottledSeconds = share.current, share.traffic.Status(s.clock, now).ThrottledSeconds
+		direction.ShareThrottledSeconds = share.traffic.Status(s.clock, now).ThrottledSeconds
+		if p.hasShare() {
+			direction.Share = share.current
+		}
 	}
 	return status
 }
@@ -90,7 +93,9 @@ func (s *sharedState) busiestTenants(now int64) []report.TenantStatus {
 		})
 	}
 	for _, p := range s.pools {
-		add(p.Name, "", p.tenant)
+		if p.hasShare() {
+			add(p.Name, "", p.tenant)
+		}
 	}
 	for user, t := range s.users {
 		add("", user, t)

@@ -109,16 +109,17 @@ func TestPolicyQuotasHaveLowestPrecedence(t *testing.T) {
 		check := func(want string) {
 			t.Helper()
 			r := e.Resolve("a", "")[model.Produce]
-			if got := fmt.Sprintf("%g %g %s %v", limitOf(c, model.Produce), limitOf(c, model.Fetch), r.Source, r.Hidden); got != want {
+			hidden := report.Each(r.Hidden, func(v report.Value) string { return fmt.Sprintf("{%g %s %s}", v.Limit, v.Level, v.Source) })
+			if got := fmt.Sprintf("%g %g %s %v", limitOf(c, model.Produce), limitOf(c, model.Fetch), r.Source, hidden); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
 		setPolicy(t, e, "quotas: [{user: a, produce: 1, fetch: 9}]")
 		check("1 9 policy []")
 		e.SetCredentials(map[string]model.Limits{"a": {kafka.ProducerByteRate: 2}}, nil)
-		check("2 9 base [{1 user policy }]")
+		check("2 9 base [{1 user policy}]")
 		setQuota(t, e, "user=a", kafka.ProducerByteRate, 3)
-		check("3 9 override [{2 user base } {1 user policy }]")
+		check("3 9 override [{2 user base} {1 user policy}]")
 	})
 }
 

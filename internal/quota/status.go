@@ -74,16 +74,15 @@ func (e *Enforcer) status(a *account, now time.Time) report.EntityStatus {
 // fillLimit sets the entity's own limit in q, or else the one its bucket inherits. It
 // reports whether there is a limit.
 func (e *Enforcer) fillLimit(q *report.QuotaStatus, a *account, k *model.Key) bool {
-	by := a
-	if _, own := e.value(a.owner, k); !own {
-		if a.buckets[k.Kind] == nil {
-			return false
-		}
-		if by = e.matchOwner(a.owner, k.Kind); by == nil {
-			return false
+	own := func(of *account) value { return new(e.present().layersOf(of.owner, of.override)).own(k) }
+	x := own(a)
+	if !x.isSet() && a.buckets[k.Kind] != nil {
+		if by := e.matchOwner(a.owner, k.Kind); by != nil {
+			x = own(by)
 		}
 	}
-	v, _ := e.value(by.owner, k)
-	q.Limit, q.Level, q.Source = &v, e.model.LevelName(by.level), e.source(by.owner, k)
-	return true
+	if x.isSet() {
+		q.Limit, q.Level, q.Source = &x.limit, e.levelOf(x), x.source
+	}
+	return x.isSet()
 }

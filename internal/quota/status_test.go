@@ -53,7 +53,8 @@ func TestResolve(t *testing.T) {
    {
     "limit": 100,
     "level": "user",
-    "source": "base"
+    "source": "base",
+    "hidden_by": "the override"
    }
   ]
  },
@@ -75,7 +76,8 @@ func TestResolve(t *testing.T) {
    {
     "limit": 5,
     "level": "user",
-    "source": "base"
+    "source": "base",
+    "hidden_by": "the override"
    }
   ]
  }

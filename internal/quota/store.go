@@ -78,13 +78,13 @@ func (e *Enforcer) applyEach(now time.Time, settings []Setting, set func(Setting
 		set(s)
 		changed = append(changed, e.updateOverridden(s.Entity))
 	}
-	e.refresh(changed, e.ticksOf(now))
+	e.refresh(changed, false, e.ticksOf(now))
 }
 
 // updateOverridden updates an account after a change of its override. The caller holds mu, and calls refresh.
 func (e *Enforcer) updateOverridden(entity kafka.Entity) *account {
 	a := e.ensureAccount(entity)
-	e.cacheLimits(a, e.base.get(entity))
+	e.cacheLimits(a, new(e.present().layersOf(entity, a.override)))
 	e.accounts.relist(a)
 	return a
 }

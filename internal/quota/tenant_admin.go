@@ -51,7 +51,7 @@ func (e *Enforcer) newAdminPlan(tenantOf func() (StoredTenant, error), used int)
 }
 
 // check returns an error unless the admin may make a valid change.
-func (p *adminPlan) check(c *change, base model.Limits) *kafka.Error {
+func (p *adminPlan) check(c *change, l layers) *kafka.Error {
 	switch {
 	case p == nil:
 		return nil
@@ -61,8 +61,7 @@ func (p *adminPlan) check(c *change, base model.Limits) *kafka.Error {
 		return errNotMember
 	}
 	m := &p.enforcer.model
-	lasting := m.Combine(c.stored, base)
-	current := lasting.Overlay(c.expiring)
+	lasting, current := l.lasting().effective(), l.effective()
 	for _, op := range c.ops {
 		// Strimzi's User Operator names every key of the kafka model, and removes those that it does not set.
 		_, isSet := current[op.Key]
@@ -97,17 +96,16 @@ func (p *adminPlan) defaultQuota(entity kafka.Entity, key string) float64 {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	k, _ := e.model.Key(key)
-	lowest, lasts := model.Unlimited, false
-	e.visitAll(kafka.Entity{ClientID: entity.ClientID}, func(a *account) {
-		if lasts || a.limits[k.Kind] == 0 {
-			return
+	lowest, v := model.Unlimited, e.present()
+	for x := range v.values(v.entities(kafka.Entity{ClientID: entity.ClientID}), k) {
+		if !x.canApply() {
+			continue
 		}
-		lowest = min(lowest, a.limits[k.Kind])
-		var v float64
-		if v, lasts = e.lastingValue(a.owner, k); lasts {
-			lowest = min(lowest, v)
+		lowest = min(lowest, x.limit)
+		if x.end == nil {
+			break
 		}
-	})
+	}
 	return lowest
 }
 
@@ -156,7 +154,7 @@ func (e *Enforcer) NamedInPolicy(admin string) func(user string) bool {
 	exempt := e.shared.policy.Exempt.Users
 	e.shared.mu.Unlock()
 	e.mu.RLock()
-	quotas := e.base.file.Quotas // replaced, never modified
+	quotas := e.base.policy.Quotas // replaced, never modified
 	e.mu.RUnlock()
 	named := map[kafka.EntityName]bool{}
 	for entity := range quotas {

@@ -46,8 +46,8 @@ func (e *Enforcer) usageOf(
 		u.Rejected = cmp.Or(u.Rejected, logins[r.Key])
 		delete(logins, r.Key)
 		rows.Add(u, func(row *report.ClientUsage) {
-			row.Produce.Limit = e.bindingLimit(r, model.Produce, at)
-			row.Fetch.Limit = e.bindingLimit(r, model.Fetch, at)
+			row.Produce.Limit, row.Produce.Observed = e.bindingLimits(r, model.Produce, at)
+			row.Fetch.Limit, row.Fetch.Observed = e.bindingLimits(r, model.Fetch, at)
 		})
 	}
 	for key, rejection := range logins {

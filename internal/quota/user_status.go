@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"slices"
 	"time"
 
 	"kaasd/internal/quota/model"
@@ -23,8 +22,7 @@ func (e *Enforcer) UserUsage(now time.Time, user string) ([]report.ClientUsage, 
 	for _, c := range applications[:min(len(applications), maxLimitedApplications)] {
 		key := usage.Key{User: user, ClientID: c.ClientID}
 		for k := range model.Kind(model.Directions) {
-			limits = slices.Concat(limits, e.ownLimit(key, k, at), e.observedLimitOf(user, c.ClientID, k, at),
-				e.shared.appliedLimits(user, e.shared.match(key), nil, k, at))
+			limits = append(limits, e.appliedLimits(key, e.shared.match(key), nil, k, at)...)
 		}
 	}
 	return applications, limits

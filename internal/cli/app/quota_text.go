@@ -63,8 +63,10 @@ func DescribeThrottle(by stored.ThrottledBy) string {
 	default:
 		text = "a " + by.Quota + " quota"
 	}
-	if by.Limit > 0 {
+	if by.Limit > 0 && by.Scope == stored.ScopeBroker { // a share is not a round number
 		text += " of " + FormatRate(by.Quota, by.Limit)
+	} else if by.Limit > 0 {
+		text += " of " + clientquota.Format(by.Quota, by.Limit)
 	}
 	if by.Level != "" {
 		text += " (" + by.Level + ")"

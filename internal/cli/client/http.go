@@ -100,13 +100,13 @@ const maxResponseSize = 64 << 20
 
 // Get requests path. An error status is not an error.
 func (h *HTTP) Get(ctx context.Context, path string, timeout time.Duration) (Response, error) {
-	return h.do(ctx, http.MethodGet, path, timeout)
+	return h.do(ctx, http.MethodGet, path, nil, timeout)
 }
 
-func (h *HTTP) do(ctx context.Context, method, path string, timeout time.Duration) (Response, error) {
+func (h *HTTP) do(ctx context.Context, method, path string, content []byte, timeout time.Duration) (Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, h.URL+path, nil)
+	req, err := http.NewRequestWithContext(ctx, method, h.URL+path, bytes.NewReader(content))
 	if err != nil {
 		return Response{}, exit.Usagef("--http: %w", err)
 	}
@@ -133,7 +133,20 @@ func (h *HTTP) do(ctx context.Context, method, path string, timeout time.Duratio
 
 // GetJSON requests path, decodes the response into v and also returns its body.
 func (h *HTTP) GetJSON(ctx context.Context, path string, v any) ([]byte, error) {
-	resp, err := h.Get(ctx, path, timeout)
+	return h.requestJSON(ctx, http.MethodGet, path, nil, v)
+}
+
+// PostJSON sends content to path, and decodes the response into v.
+func (h *HTTP) PostJSON(ctx context.Context, path string, content, v any) error {
+	body, err := json.Marshal(content)
+	if err == nil {
+		_, err = h.requestJSON(ctx, http.MethodPost, path, body, v)
+	}
+	return err
+}
+
+func (h *HTTP) requestJSON(ctx context.Context, method, path string, content []byte, v any) ([]byte, error) {
+	resp, err := h.do(ctx, method, path, content, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +162,7 @@ func (h *HTTP) GetJSON(ctx context.Context, path string, v any) ([]byte, error) 
 // Reload makes the broker reload its files, and returns one line for each.
 func (h *HTTP) Reload(ctx context.Context) ([]string, error) {
 	const path = "/-/reload"
-	resp, err := h.do(ctx, http.MethodPost, path, time.Minute) // large files take seconds
+	resp, err := h.do(ctx, http.MethodPost, path, nil, time.Minute) // large files take seconds
 	if err != nil {
 		return nil, err
 	}

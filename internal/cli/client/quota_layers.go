@@ -54,18 +54,3 @@ func Layered(entries []clientquota.Quota) (all []clientquota.Layers) {
 	slices.SortStableFunc(all, func(x, y clientquota.Layers) int { return x.Entity.Compare(y.Entity) })
 	return all
 }
-
-// EndExpiring removes the expiring values of the given keys, if l has any. A removal leaves the value beneath, so
-// a command that must remove both calls this first.
-func (c *Cluster) EndExpiring(ctx context.Context, l clientquota.Layers, keys []string) error {
-	removal := clientquota.Alteration{Entity: l.Entity}
-	for _, key := range keys {
-		if l.Expires(key) {
-			removal.Changes = append(removal.Changes, clientquota.Change{Key: key})
-		}
-	}
-	if len(removal.Changes) == 0 {
-		return nil
-	}
-	return c.AlterQuota(ctx, removal, false)
-}

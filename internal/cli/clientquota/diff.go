@@ -3,6 +3,8 @@ package clientquota
 import (
 	"maps"
 	"slices"
+
+	"kaasd/internal/quota/report"
 )
 
 // Values maps Kafka's quota key names to limits.
@@ -33,6 +35,17 @@ type Change struct {
 type Alteration struct {
 	Entity  Entity   `json:"entity"`
 	Changes []Change `json:"changes"`
+}
+
+// Keys returns the keys that the changes name.
+func (a Alteration) Keys() []string {
+	return report.Each(a.Changes, func(c Change) string { return c.Key })
+}
+
+// With returns a with a further change.
+func (a Alteration) With(c Change) Alteration {
+	a.Changes = append(slices.Clip(a.Changes), c)
+	return a
 }
 
 // SetKeys returns the keys that get a value.
@@ -93,4 +106,18 @@ func diffValues(current, desired Values, replace bool) []Change {
 		}
 	}
 	return changes
+}
+
+// Apply returns a copy of values with the changes.
+func (a Alteration) Apply(values Values) Values {
+	after := Values{}
+	maps.Copy(after, values)
+	for _, c := range a.Changes {
+		if c.New != nil {
+			after[c.Key] = *c.New
+		} else {
+			delete(after, c.Key)
+		}
+	}
+	return after
 }

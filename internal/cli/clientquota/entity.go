@@ -7,6 +7,8 @@ import (
 
 	"kaasd/internal/input/textfile"
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // EntityTypes lists Kafka's entity types and client-id-prefix, in display order.
@@ -114,4 +116,19 @@ func (e Entity) sortKey() string {
 		}
 	}
 	return b.String()
+}
+
+// EntityOf converts the broker's form of an entity.
+func EntityOf(e kafka.Entity) Entity {
+	return report.Each(model.ComponentsOf(e), func(c model.Component) Component { return Component(c) })
+}
+
+// Kafka is the inverse of EntityOf. It returns the zero value for an entity that kaasd does not support.
+func (e Entity) Kafka() kafka.Entity {
+	m := model.Kafka(model.DefaultWindows())
+	entity, err := m.ParseEntity(report.Each(e, func(c Component) model.Component { return model.Component(c) }))
+	if err != nil {
+		return kafka.Entity{}
+	}
+	return entity
 }

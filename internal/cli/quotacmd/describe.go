@@ -98,7 +98,7 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 		d.Note("no quotas")
 	default:
 		d.printTable(described)
-		printExpiring(d.App, layers)
+		printExpiring(d.App, ctx, t, layers)
 	}
 	d.noteOtherQuotas(ctx, t, entity, quotas)
 	noteInactive(d.App, t, quotas)
@@ -185,7 +185,7 @@ func (d *quotaDescribe) addSources(ctx context.Context, t *quotaTarget, quotas [
 		} else if err != nil {
 			return err
 		}
-		q.Base, q.Override = base.values(), override
+		q.Base, q.Override = base, override
 	}
 	return nil
 }

@@ -58,26 +58,37 @@ func (q *quotaAlter) setExpiring(ctx context.Context, t *quotaTarget, alt client
 	if err != nil {
 		return err
 	}
-	if err := q.sendExpiring(ctx, t, alt); err != nil {
+	request := alt.With(clientquota.Change{Key: kafka.QuotaLifetime, New: new(q.lifetime.Seconds())})
+	effect := t.effects(ctx, request)[alt.Entity.ID()]
+	if err := q.sendExpiring(ctx, t, request); err != nil {
 		return err
 	}
+
 	before := clientquota.LayersOf(related, alt.Entity)
-	after := before.Effective()
+	after := alt.Apply(before.Effective())
 	end := time.Now().Add(q.lifetime).UTC().Truncate(time.Second)
 	remarks := map[string]string{}
-	for _, c := range alt.Changes {
-		after[c.Key] = *c.New
-		remarks[c.Key] = fmt.Sprintf("for %s, until %s; then %s", duration.Format(q.lifetime), output.LocalTime(end), beneath(before, c.Key))
+	for _, key := range alt.Keys() {
+		remarks[key] = "for " + duration.Format(q.lifetime)
+		if effect == nil {
+			remarks[key] += ", until " + output.LocalTime(end)
+		}
+		if then := t.beneath(before, key); effect == nil && then != "" {
+			remarks[key] += "; then " + then
+		}
 	}
 	outcome := alt.Outcome(before.Effective(), after)
 	if !q.dryRun {
 		q.Out.Applied = fmt.Sprintf("the quotas of %s were changed", alt.Entity)
 	}
 	if q.WantsJSON() {
-		err = printResult(q.App, t, jsonResult{"entity": outcome.Entity, "changes": outcome.Changes, "end": end, "applied": !q.dryRun})
+		result := changeResult(outcome, effect, q.dryRun)
+		result["end"] = end
+		err = printResult(q.App, t, result)
 	} else {
-		printAlteration(q.Out, outcome, q.dryRun, remarks)
+		printAlteration(q.Out, outcome, effect, q.dryRun, remarks)
 	}
+
 	quotas := map[string]clientquota.Quota{alt.Entity.ID(): {Entity: alt.Entity, Values: after}}
 	for _, l := range related {
 		if id := l.Entity.ID(); id != alt.Entity.ID() {
@@ -95,7 +106,6 @@ func (q *quotaAlter) setExpiring(ctx context.Context, t *quotaTarget, alt client
 }
 
 func (q *quotaAlter) sendExpiring(ctx context.Context, t *quotaTarget, alt clientquota.Alteration) error {
-	alt.Changes = append(slices.Clip(alt.Changes), clientquota.Change{Key: kafka.QuotaLifetime, New: new(q.lifetime.Seconds())})
 	unsupported := exit.Errorf(exit.Rejected,
 		"%s does not support --for, so nothing was changed (it needs kaasd; upgrade any older broker first)", t.Address)
 	if t.IsOther {
@@ -115,20 +125,32 @@ func (q *quotaAlter) sendExpiring(ctx context.Context, t *quotaTarget, alt clien
 	return err
 }
 
-// beneath describes the value of a key once its expiring value has ended.
-func beneath(l clientquota.Layers, key string) string {
-	return app.FormatLimit(key, l.Lasting.Get(key), "none")
+// beneath describes the value of a key once its expiring value has ended, as far as the Kafka API tells. It returns
+// "" if the quota of another entity may follow.
+func (t *quotaTarget) beneath(l clientquota.Layers, key string) string {
+	if t.userModel() {
+		return app.FormatLimit(key, l.Lasting.Get(key), "none")
+	}
+	return app.FormatLimit(key, l.Lasting.Get(key), "")
 }
 
 // printExpiring lists the expiring values below the table of quota describe.
-func printExpiring(a *app.App, all []clientquota.Layers) {
+func printExpiring(a *app.App, ctx context.Context, t *quotaTarget, all []clientquota.Layers) {
+	var unchanged []clientquota.Alteration
+	for _, l := range all {
+		if len(l.Expiring) > 0 {
+			unchanged = append(unchanged, clientquota.Alteration{Entity: l.Entity})
+		}
+	}
+	effects := t.effects(ctx, unchanged...)
 	rows := [][]string{{"EXPIRING", "QUOTA", "LIMIT", "ENDS", "THEN", "SET BY"}}
 	for _, l := range all {
 		for _, x := range l.Expiring {
 			key, _ := clientquota.Lookup(x.Key)
 			ends := fmt.Sprintf("%s (in %s)", output.LocalTime(x.End), duration.Approx(max(time.Until(x.End), 0)))
 			setBy := cmp.Or(x.SetBy, "the operator")
-			rows = append(rows, []string{l.Entity.String(), key.Short, key.Format(x.Value), ends, beneath(l, x.Key), setBy})
+			then := cmp.Or(app.DescribeThen(effects[l.Entity.ID()], key), t.beneath(l, x.Key), "-")
+			rows = append(rows, []string{l.Entity.String(), key.Short, key.Format(x.Value), ends, then, setBy})
 		}
 	}
 	if len(rows) > 1 {

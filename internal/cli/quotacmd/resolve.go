@@ -91,7 +91,11 @@ func printResolution(a *app.App, r admin.Resolution) {
 			limit += fmt.Sprintf(", burst %gs", q.BurstSeconds)
 		}
 		if q.Expiry != nil {
-			limit += " until " + output.LocalTime(q.Expiry.At)
+			then := "none"
+			if q.Expiry.Then != nil {
+				then = clientquota.Format(q.Quota, q.Expiry.Then.Limit)
+			}
+			limit += " until " + output.LocalTime(q.Expiry.At) + ", then " + then
 		}
 		if q.Limit != nil && !q.Enforced {
 			limit += " (stored, not enforced)"
@@ -105,33 +109,16 @@ func printResolution(a *app.App, r admin.Resolution) {
 	for _, q := range r.Quotas {
 		for _, h := range q.Hidden {
 			level := levelWithPrefix(h.Level, h.ClientIDPrefix)
-			a.PrintLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), level, h.Source, hiddenBy(q, h))
+			limit := clientquota.Format(q.Quota, h.Limit)
+			if h.Mode != "" {
+				limit += " (observed)"
+			}
+			a.PrintLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, limit, level, h.Source, h.HiddenBy)
 		}
 	}
 	if slices.ContainsFunc(r.Quotas, func(q report.Resolution) bool { return q.Source != "" }) {
 		a.Note("SOURCE: %s", app.SourceLegend)
 	}
-}
-
-// hiddenBy names what takes precedence over h: another source at the same level, or
-// a more specific level.
-func hiddenBy(q report.Resolution, h report.Hidden) string {
-	has := func(source string) bool {
-		winner := report.Hidden{Level: q.Level, Source: q.Source, ClientIDPrefix: q.ClientIDPrefix}
-		isSibling := func(other report.Hidden) bool {
-			return other.Level == h.Level && other.ClientIDPrefix == h.ClientIDPrefix && other.Source == source
-		}
-		return isSibling(winner) || slices.ContainsFunc(q.Hidden, isSibling)
-	}
-	switch {
-	case q.Expiry != nil && h.Level == q.Level && h.ClientIDPrefix == q.ClientIDPrefix:
-		return "the expiring value"
-	case h.Source != app.SourceOverride && (q.Limit == nil || has(app.SourceOverride)):
-		return "the override"
-	case h.Source == sourcePolicy && has(app.SourceBase):
-		return "the credentials file"
-	}
-	return levelWithPrefix(q.Level, q.ClientIDPrefix)
 }
 
 // levelWithPrefix tells apart the prefixes of one level.

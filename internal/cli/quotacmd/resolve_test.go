@@ -15,9 +15,9 @@ func TestPrintResolution(t *testing.T) {
 	limit := func(v float64) *float64 { return &v }
 	alice, address := "alice", "::1"
 	r := admin.Resolution{User: &alice, IP: &address, Quotas: []report.Resolution{
-		{Quota: "produce", Limit: limit(10 << 20), Level: "user", Source: "override", SharedBy: "all clients of alice", Enforced: true, Hidden: []report.Hidden{
+		{Quota: "produce", Limit: limit(10 << 20), Level: "user", Source: "override", SharedBy: "all clients of alice", Enforced: true, Hidden: []report.Value{
 			{Limit: 1 << 20, Level: "user", Source: "base"}, {Limit: 5 << 20, Level: "user-default", Source: "override"}}},
-		{Quota: "fetch", Limit: limit(1000), Level: "user+client-id", Source: "override", SharedBy: "nobody else", Enforced: true, Hidden: []report.Hidden{
+		{Quota: "fetch", Limit: limit(1000), Level: "user+client-id", Source: "override", SharedBy: "nobody else", Enforced: true, Hidden: []report.Value{
 			{Limit: 3, Level: "user", Source: "override"}, {Limit: 2, Level: "user", Source: "base"}}},
 		{Quota: "request", Limit: limit(50), Level: "user", Source: "base", SharedBy: "all clients of alice"},
 		{Quota: "mutation", Level: "none", Enforced: true},

@@ -30,24 +30,26 @@ func newQuotaTop(a *app.App) *cobra.Command {
 		Short: "show live quota usage and throttling",
 		Long: `Show live usage and throttling in up to four tables:
 
-  QUOTA      each entity that has a quota, unless one row of USAGE shows it
-  SHARED     the broker total, stored tenants, pools and topic rules
   USAGE      each user and application, with or without a limit
+  SHARED     the broker total, stored tenants, pools and topic rules
+  QUOTA      each entity that has a quota, unless one row of USAGE shows it
   HOLDS      what each tenant holds, against its max_ limit and its fair
              limit, which is 90% of what the other tenants leave
 
 Columns:
 
-  LIMIT      for a client, the limit that throttles it or is most used
+  LIMIT      for a client, the limit that throttles it, or else the most used of
+             its enforced limits, or else of its observed ones
+  OBSERVED   a limit in observe mode, beside an enforced LIMIT
   IDS        number of client IDs in the row
   POOL       the client's stored tenant or pool
   SHARE      a tenant's current share of the broker total
   RATE       average over the last 11 seconds
-  USE        the rate of all clients that share LIMIT, as a percentage of it
+  USE        RATE as a percentage of LIMIT
   WAITING    part of the time in which the client waited for the cpu, disk,
              uploads, downloads or request memory, from 5%; "cpu limit" is the
              container's; "sync", from 10%, is the wait until its own writes
-             are durable, if it sends nothing more meanwhile
+             are durable, if it sends its next request only after that
   EXCESS     rate above a limit in observe mode, which does not throttle
   THROTTLED  part of the last 11 seconds with a muted connection
   BY         what throttles the client: its quota, or a row of SHARED
@@ -56,8 +58,9 @@ Columns:
   REQ/S      requests per second, since the last refresh
   MUTED      connections that are currently muted by a throttle
 
-Sorted by use or rate, a table that is cut short keeps a quarter of its rows for
-the highest byte rates, so that a busy client without a limit is always shown.
+Sorted by use, throttled rows come first. Sorted by use or rate, a table that is
+cut short keeps a quarter of its rows for the highest byte rates, so that a busy
+client without a limit is always shown.
 
 A default has its own row in QUOTA only when too many clients force it to use a
 shared token bucket. A client that is throttled mainly for request or mutation

@@ -164,10 +164,12 @@ func printTables(a *app.App, tables ...[][]string) {
 }
 
 func printWaitRemedy(a *app.App, s tenantadmin.Status) {
-	waitsForSync := func(app stored.ApplicationStatus) bool { return app.Waiting.IsForSync() }
-	if s.Waiting.IsForSync() || slices.ContainsFunc(s.Applications, waitsForSync) {
+	waitsForSync := func(app stored.ApplicationStatus) bool { return app.Waiting.NeedsSyncRemedy(app.ThrottledShare) }
+	isThrottled := func(app stored.ApplicationStatus) bool { return app.ThrottledBy != nil }
+	tenantWaits := s.Waiting.IsForSync() && !slices.ContainsFunc(s.Applications, isThrottled)
+	if tenantWaits || slices.ContainsFunc(s.Applications, waitsForSync) {
 		a.PrintLine("")
-		a.PrintLine("sync: %s", turns.SyncRemedy)
+		a.PrintLine("sync: %s", turns.SyncRemedy(s.Clustered))
 	}
 }
 
@@ -201,7 +203,7 @@ func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
 		if r.Share > 0 {
 			state = append(state, "share of the broker total: "+app.FormatRate(r.Quota, r.Share))
 		}
-		allowed := limit(r.Limit > 0, app.FormatRate(r.Quota, r.Limit), r.PerBroker)
+		allowed := limit(r.Limit > 0, formatLimit(r.Quota, r.Limit), r.PerBroker)
 		rows = append(rows, []string{r.Quota, app.FormatRate(r.Quota, r.Rate), allowed, cmp.Or(strings.Join(state, "; "), "-")})
 	}
 	if w := s.Waiting; w.Share > 0 {

@@ -1,11 +1,13 @@
 package tenantcmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
@@ -41,7 +43,7 @@ func userLimitRows(limits []stored.LimitStatus) [][]string {
 			text += " per broker"
 		}
 		if !l.EndsAt.IsZero() {
-			text += ", until " + output.LocalTime(l.EndsAt)
+			text += ", until " + output.LocalTime(l.EndsAt) + ", then " + cmp.Or(formatLimit(l.Quota, l.Then), "none")
 		}
 		if l.Observed {
 			mode = "observe"
@@ -57,4 +59,12 @@ func userLimitRows(limits []stored.LimitStatus) [][]string {
 		}
 	}
 	return rows
+}
+
+// formatLimit returns "" for no limit.
+func formatLimit(quota string, limit float64) string {
+	if limit == 0 {
+		return ""
+	}
+	return clientquota.Format(quota, limit)
 }

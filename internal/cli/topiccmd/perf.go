@@ -159,8 +159,8 @@ func (p *perfCommand) noteWait(ctx context.Context, clientID string) {
 			continue
 		}
 		p.Note("note: in the last %.0f s, this client was %s", status.WindowSeconds, app.DescribeWait(a.Waiting))
-		if a.Waiting.IsForSync() {
-			p.Note("note: %s", turns.SyncRemedy)
+		if a.Waiting.NeedsSyncRemedy(a.ThrottledShare) {
+			p.Note("note: %s", turns.SyncRemedy(status.Clustered))
 		}
 	}
 }

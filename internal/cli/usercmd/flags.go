@@ -155,16 +155,17 @@ const userEditHelp = `
 
 With --mode observe, the produce and fetch quotas throttle nothing, and any
 default still applies. kaasd quota describe --usage shows their excess.
---mode and --burst stay until you change them, or remove both quotas.
+--mode and --burst cover both quotas, and stay until you change them or remove
+both. So --mode observe is refused for one of the two if the other is enforced.
 
 Passwords are stored as SCRAM keys with 8,192 iterations. To keep the output of
 --password-only in a file, set umask 077 first. Another user's tlsCN, names that
 are not UTF-8 or exceed 4,096 bytes, and NUL bytes are rejected.
 
 With a file, the command asks the broker at --http, or the local one, for a
-password in its configuration. JSON output has that in other_credentials. If
-an override from the Kafka API hides a quota in the file, the command prints a
-note. The exit code is 0 in both cases.
+password in its configuration. JSON output has that in other_credentials. It also
+asks what a changed quota does, and says on stderr which limits then apply, and
+what hides the new one. The exit code is 0 in both cases.
 
 --client-address defaults to the address that the command has connected to, and
 up to four other live brokers. For a user of the file, give it as

@@ -4,24 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"net/url"
-	"slices"
 	"strings"
-	"time"
 
-	"kaasd/internal/admin"
 	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/client"
-	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
-	"kaasd/internal/config"
 	"kaasd/internal/credstore"
-	"kaasd/internal/input/duration"
-	"kaasd/internal/input/textfile"
-	"kaasd/internal/kafka"
-	"kaasd/internal/quota/report"
 )
 
 // This file holds what the user commands say about the side effects of a change.
@@ -77,85 +66,6 @@ func noteRemovedEntry(a *app.App, old *credstore.User) {
 	}
 	if len(parts) > 0 {
 		a.Note("note: removed with the user's entry: %s", strings.Join(parts, ", "))
-	}
-}
-
-// noteObserved says if a changed quota is only observed. It returns the enforced quotas that the change
-// sets or removes.
-func noteObserved(a *app.App, path, name string, change credstore.Change) (enforced map[string]float64) {
-	if !change.ChangesQuotas() {
-		return nil
-	}
-	enforced = maps.Clone(change.Quotas)
-	u := fileUser(path, name)
-	if u == nil {
-		return enforced
-	}
-	isObserved := u.Rates != nil && u.Rates.Observe
-	changesRate := false
-	for _, key := range []string{kafka.ProducerByteRate, kafka.ConsumerByteRate} {
-		changesRate = changesRate || change.Quotas[key] > 0
-		if isObserved {
-			delete(enforced, key)
-		} else if change.Observe != nil && u.Quotas[key] > 0 {
-			enforced[key] = u.Quotas[key]
-		}
-	}
-	if isObserved && changesRate && change.Observe == nil {
-		a.Note("note: the produce and fetch quotas of %s are only observed (to enforce them, add --mode enforce)", name)
-	}
-	if change.Observe != nil && !isObserved && u.Rates != nil && u.Rates.Burst > time.Second {
-		a.Note("note: %s may first use up a burst of %s of its rate, so throttling can begin later", name, duration.Format(u.Rates.Burst))
-	}
-	return enforced
-}
-
-// noteOverride names the changed quotas that the user's override hides, if the broker responds. The
-// broker need not have loaded the change yet.
-func noteOverride(a *app.App, ctx context.Context, h *client.HTTP, user string, changed map[string]float64) {
-	ctx, cancel := context.WithTimeout(ctx, app.BrokerUsersTimeout)
-	defer cancel()
-	var resolution admin.Resolution
-	if _, err := h.GetJSON(ctx, app.ResolvePath+"?user="+url.QueryEscape(user), &resolution); err != nil {
-		return
-	}
-	for i, r := range resolution.Quotas {
-		if r.Expiry == nil || r.Limit == nil {
-			continue
-		}
-		key, _ := clientquota.Lookup(r.Quota)
-		if _, isChanged := changed[key.Name]; isChanged {
-			a.Note("note: until %s, %s has %s %s from kaasd quota set --for",
-				output.LocalTime(r.Expiry.At), user, key.Short, key.Format(*r.Limit))
-		}
-		resolution.Quotas[i].Limit = nil // only an override beneath it lasts, or hides other keys
-	}
-	isOverridden := func(r report.Resolution) bool {
-		_, found := r.UserOverride()
-		return found
-	}
-	if !slices.ContainsFunc(resolution.Quotas, isOverridden) {
-		return
-	}
-	var status admin.Status
-	_, err := h.GetJSON(ctx, "/v1/status", &status)
-	hidesAllKeys := err == nil && status.QuotaModel != config.KafkaModel
-	var applied []string
-	for _, r := range resolution.Quotas {
-		key, _ := clientquota.Lookup(r.Quota)
-		wanted, isChanged := changed[key.Name]
-		override, found := r.UserOverride()
-		switch {
-		case !isChanged || override == wanted:
-		case found:
-			applied = append(applied, key.Short+" "+key.Format(override))
-		case hidesAllKeys:
-			applied = append(applied, "no "+key.Short+" quota")
-		}
-	}
-	if len(applied) > 0 {
-		a.Note("note: an override hides this change, so %s still has %s; to remove it, run: kaasd quota unset --user %s --all",
-			user, strings.Join(applied, " and "), textfile.ShellQuote(user))
 	}
 }
 

@@ -56,7 +56,7 @@ func warnOfSurprises(c *request.Call, r quota.Result, fields []zap.Field) {
 	if c.Broker.Quotas.HasLocalOverrides() && r.New[kafka.RequestPercentage] != r.Old[kafka.RequestPercentage] && r.New[kafka.RequestPercentage] > 0 {
 		warn("the request quota is stored, but not enforced; set quota.model=kafka to enforce it")
 	}
-	for _, q := range c.Broker.Quotas.Lifted(r) {
+	for _, q := range r.Lifted {
 		warn("the user has no limit of this kind, because the override hides the file's quota",
 			zap.String("key", q.Key), zap.Float64("hidden", q.Value), zap.String("source", q.File),
 			zap.String("to_restore", "kaasd quota unset --user "+textfile.ShellQuote(q.User)+" --all"))

@@ -102,7 +102,7 @@ func (b *Bucket) setFraction(fraction float64, now int64) *rateLimit {
 	if old.rate == old.configured*fraction {
 		return old
 	}
-	lim := newLimit(b.meter, old.configured, model.Rule{Burst: ToDuration(old.burst)}, now)
+	lim := newLimit(b.meter, old.configured, model.Rule{Burst: ToDuration(old.burst), EndsAt: old.endsAt}, now)
 	lim.setFraction(fraction)
 	b.adjustLimit(old, lim)
 	for {

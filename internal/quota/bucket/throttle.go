@@ -15,7 +15,12 @@ func (t Throttle) Wait() int64 {
 	if t.limit == nil {
 		return 0
 	}
-	return min(t.paidAt-t.at, t.limit.maxThrottle)
+	wait := min(t.paidAt-t.at, t.limit.maxThrottle)
+	if end := t.limit.endsAt; end != 0 {
+		// A client waits out what it is told, even if the broker reads on. The bucket keeps the debt for the next limit.
+		return min(wait, max(end-t.at, Millisecond))
+	}
+	return wait
 }
 
 // Millis returns the value for throttle_time_ms, rounded up.

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -16,19 +15,6 @@ type Expiring struct {
 	Value      float64
 	By         string // the user who set it
 	Start, End int64  // Unix milliseconds
-}
-
-// Overlay returns l with the expiring values laid over it. The result may be l.
-func (l Limits) Overlay(expiring []Expiring) Limits {
-	if len(expiring) == 0 {
-		return l
-	}
-	all := make(Limits, len(l)+len(expiring))
-	maps.Copy(all, l)
-	for _, x := range expiring {
-		all[x.Key] = x.Value
-	}
-	return all
 }
 
 // CutLifetime takes the operation kafka.QuotaLifetime out of ops. lifetime is 0 if there is none.

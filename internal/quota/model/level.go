@@ -1,8 +1,6 @@
 package model
 
 import (
-	"iter"
-
 	"kaasd/internal/kafka"
 )
 
@@ -94,25 +92,3 @@ func (m *Model) LevelOf(e kafka.Entity) int8 {
 
 // LevelName returns the value of the "level" metric label.
 func (m *Model) LevelName(i int8) string { return m.Levels[i].Name }
-
-// EntitiesOf yields the entities whose quotas match a client, in order of precedence. There is one for each
-// prefix of the client ID, so these are left out unless withPrefixes is set.
-func (m *Model) EntitiesOf(user, clientID string, withPrefixes bool) iter.Seq[kafka.Entity] {
-	return func(yield func(kafka.Entity) bool) {
-		for i := range m.Levels {
-			switch l := &m.Levels[i]; {
-			case l.IsForIP():
-			case !l.IsForPrefix():
-				if !yield(l.Stored(user, clientID)) {
-					return
-				}
-			case withPrefixes:
-				for n := min(len(clientID), MaxPrefix); n > 0; n-- {
-					if !yield(l.Stored(user, clientID[:n])) {
-						return
-					}
-				}
-			}
-		}
-	}
-}

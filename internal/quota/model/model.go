@@ -66,6 +66,7 @@ type Rule struct {
 	Burst       time.Duration // a full bucket holds rate x burst
 	MaxThrottle time.Duration // 0: no cap
 	MaxDebt     time.Duration // 0: no cap
+	EndsAt      int64         // ticks of package bucket: no throttle outlasts this end of the limit; 0: it lasts
 	PerBroker   bool          // the rate is never divided among the brokers of a cluster
 }
 
@@ -170,6 +171,12 @@ func (m *Model) Key(name string) (*Key, bool) {
 	return nil, false
 }
 
+// Unlimited is the rate of a bucket without a limit.
+var Unlimited = math.Inf(1)
+
+// Percent is 1% of one thread, in nanoseconds per second.
+const Percent = 1e7
+
 // Enforced calls f for each key that the model enforces.
 func (m *Model) Enforced(f func(k *Key)) {
 	for i := range m.Keys {
@@ -178,9 +185,3 @@ func (m *Model) Enforced(f func(k *Key)) {
 		}
 	}
 }
-
-// Unlimited is the rate of a bucket without a limit.
-var Unlimited = math.Inf(1)
-
-// Percent is 1% of one thread, in nanoseconds per second.
-const Percent = 1e7

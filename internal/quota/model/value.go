@@ -125,19 +125,6 @@ func (l Limits) Values() []Value {
 	return values
 }
 
-// Combine lays override over base, as a whole or key by key depending on the model.
-func (m *Model) Combine(override, base Limits) Limits {
-	switch {
-	case len(override) == 0:
-		return base
-	case m.OverridesAllKeys || len(base) == 0:
-		return override
-	}
-	all := maps.Clone(base)
-	maps.Copy(all, override)
-	return all
-}
-
 // CheckQuota returns an error unless the model accepts a base quota. It is a
 // policy.QuotaChecker.
 func (m Model) CheckQuota(entity kafka.Entity, key string, value float64) error {

@@ -45,7 +45,7 @@ func Parse(path string, data []byte, check QuotaChecker) (*Policy, error) {
 	p := parser{check: check, lines: map[any]int{}}
 	p.file(node{Node: root, doc: doc})
 	if len(doc.problems) == 0 {
-		p.policy.Doubts = doc.doubts
+		p.policy.Doubts = append(doc.doubts, p.policy.putEnforcedPoolsFirst()...)
 		return &p.policy, nil
 	}
 	slices.SortStableFunc(doc.problems, func(a, b *textfile.SyntaxError) int { return a.Line - b.Line })

@@ -16,7 +16,7 @@ import (
 type Policy struct {
 	BaseQuotas
 	Broker tenant.Rates
-	Pools  []Pool
+	Pools  []Pool // in the order in which they match
 	Topics []Topic
 	Exempt Selector
 

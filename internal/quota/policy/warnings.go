@@ -38,7 +38,7 @@ func (p *Policy) Warnings() (warnings []string) {
 		where := fmt.Sprintf("pool %q", pool.Name)
 		checkSelector(where, pool.Selector)
 		checkPatterns(where, pool.Topics...)
-		if j, found := index.findCovering(&pool.Selector); found && j < i {
+		if j, found := index.findCovering(&pool.Selector); found && j < i && p.Pools[j].Observe == pool.Observe {
 			warn("%s: all of its clients belong to the earlier pool %q", where, p.Pools[j].Name)
 		}
 		if pool.Burst != 0 && pool.Produce == 0 && pool.Fetch == 0 {

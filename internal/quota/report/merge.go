@@ -17,6 +17,7 @@ import (
 // MergeUsage combines results of the filter f.ForBrokers().
 func MergeUsage(parts []Usage, f UsageFilter, clusterWide bool) Usage {
 	rows := NewUsageRows(f, ClientUsage{})
+	rows.areOfBrokers = true
 	s := &rows.usage.Summary
 	copies := map[rowKey][]ClientUsage{}
 	for _, part := range parts {
@@ -31,8 +32,9 @@ func MergeUsage(parts []Usage, f UsageFilter, clusterWide bool) Usage {
 			key := f.Group.key(&c)
 			copies[key] = append(copies[key], c)
 			rows.addRow(c, func(row *ClientUsage) {
-				row.Produce.Limit = mergeLimit(row.Produce.Limit, copies[key], model.Produce, clusterWide)
-				row.Fetch.Limit = mergeLimit(row.Fetch.Limit, copies[key], model.Fetch, clusterWide)
+				for i, l := range row.limits() {
+					*l = mergeLimit(*l, copies[key], i, clusterWide)
+				}
 			})
 		}
 	}
@@ -57,7 +59,8 @@ func distinct(hashes []uint64) int {
 	return len(slices.Compact(hashes))
 }
 
-func mergeLimit(lead *AppliedLimit, copies []ClientUsage, k model.Kind, clusterWide bool) *AppliedLimit {
+// mergeLimit combines the copies of one element of ClientUsage.limits.
+func mergeLimit(lead *AppliedLimit, copies []ClientUsage, i int, clusterWide bool) *AppliedLimit {
 	if lead == nil {
 		return nil
 	}
@@ -65,7 +68,7 @@ func mergeLimit(lead *AppliedLimit, copies []ClientUsage, k model.Kind, clusterW
 	merged.PerBroker = !clusterWide || lead.Scope == ScopeBroker
 	merged.Utilisation = 0
 	for _, c := range copies {
-		if l := [...]*AppliedLimit{c.Produce.Limit, c.Fetch.Limit}[k]; l != nil && l.Scope == lead.Scope && l.Name == lead.Name {
+		if l := *c.limits()[i]; l != nil && l.Scope == lead.Scope && l.Name == lead.Name {
 			merged.Utilisation = combine(merged.Utilisation, l.Utilisation, merged.PerBroker)
 		}
 	}

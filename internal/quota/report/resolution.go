@@ -3,7 +3,6 @@ package report
 import (
 	"time"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 )
 
@@ -32,7 +31,8 @@ type AppliedLimit struct {
 // Expiry describes an override that ends by itself.
 type Expiry struct {
 	At    time.Time `json:"at"`
-	SetBy string    `json:"set_by"` // a user
+	SetBy string    `json:"set_by"`         // a user
+	Then  *Value    `json:"then,omitempty"` // nil if no limit follows
 }
 
 // SharedResolution lists what applies to a client besides its enforced quotas.
@@ -71,34 +71,50 @@ type Resolution struct {
 	Source   string   `json:"source,omitempty"` // override, base, policy
 	SharedBy string   `json:"shared_by,omitempty"`
 	Enforced bool     `json:"enforced"`
-	Hidden   []Hidden `json:"hidden"`
+	Hidden   []Value  `json:"hidden"`
+	Observed *Value   `json:"observed,omitempty"`
 
 	ClientIDPrefix string  `json:"client_id_prefix,omitempty"` // if Level is for a prefix
 	BurstSeconds   float64 `json:"burst_seconds,omitempty"`    // if a file sets it
 	Expiry         *Expiry `json:"expiry,omitempty"`
 }
 
-// UserOverride returns the value that the Kafka API has set for the user alone, if any.
-func (r Resolution) UserOverride() (limit float64, found bool) {
-	if r.Limit != nil && r.Level == kafka.EntityUser && r.Source == SourceOverride {
-		return *r.Limit, true
+// Value returns the enforced value, or nil.
+func (r Resolution) Value() *Value {
+	if r.Limit == nil {
+		return nil
 	}
-	for _, h := range r.Hidden {
-		if h.Level == kafka.EntityUser && h.Source == SourceOverride {
-			return h.Limit, true
-		}
-	}
-	return 0, false
+	return &Value{Limit: *r.Limit, Level: r.Level, Source: r.Source, ClientIDPrefix: r.ClientIDPrefix, BurstSeconds: r.BurstSeconds}
 }
 
-// Hidden is a value that does not apply because another takes precedence.
-type Hidden struct {
+// Values returns the enforced value and the hidden ones, strongest first.
+func (r Resolution) Values() []Value {
+	if v := r.Value(); v != nil {
+		return append([]Value{*v}, r.Hidden...)
+	}
+	return r.Hidden
+}
+
+// HasValue reports whether the key has any value, even one that does not apply.
+func (r Resolution) HasValue() bool { return r.Limit != nil || r.Observed != nil || len(r.Hidden) > 0 }
+
+// Value is one value of a quota key.
+type Value struct {
 	Limit  float64 `json:"limit"`
 	Level  string  `json:"level"`
 	Source string  `json:"source"`
 
-	ClientIDPrefix string `json:"client_id_prefix,omitempty"` // if Level is for a prefix
+	ClientIDPrefix string  `json:"client_id_prefix,omitempty"` // if Level is for a prefix
+	Mode           string  `json:"mode,omitempty"`             // if it is observed
+	BurstSeconds   float64 `json:"burst_seconds,omitempty"`    // unless it is the model's
+	HiddenBy       string  `json:"hidden_by,omitempty"`        // a level, a file, or one of the constants below
 }
+
+// The values of HiddenBy that kaasd quota unset can remove.
+const (
+	ByOverride      = "the override"
+	ByExpiringValue = "the expiring value"
+)
 
 // The values of AppliedLimit.Scope and of the scope label.
 const (

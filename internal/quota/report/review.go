@@ -39,7 +39,10 @@ type ReviewedLimit struct {
 	Limit float64 `json:"limit"`
 	Level string  `json:"level,omitempty"` // if it is set on another entity, such as a default
 
-	EndsAt time.Time `json:"ends_at,omitzero"` // if it ends by itself
+	EndsAt       time.Time `json:"ends_at,omitzero"` // if it ends by itself
+	Then         *Value    `json:"then,omitempty"`   // after EndsAt
+	Source       string    `json:"source"`
+	BurstSeconds float64   `json:"burst_seconds,omitempty"` // unless it is the model's
 }
 
 // ReviewedTotal sums one direction of a Review.

@@ -29,6 +29,7 @@ type TenantReports struct {
 func (r TenantReports) Status() stored.Status {
 	s := stored.Status{
 		Broker: int32(r.Broker), Mode: r.Pool.Mode, WindowSeconds: bucket.RateWindow.Seconds(), ClientIDQuotas: r.ClientIDQuotas,
+		Clustered: r.Clustered,
 		Rates:     []stored.RateStatus{r.byteRate(model.Produce, r.Pool.Produce), r.byteRate(model.Fetch, r.Pool.Fetch)},
 		Resources: r.resources(), Users: r.users(), Applications: r.applications(), Waiting: r.Held.Waiting,
 	}

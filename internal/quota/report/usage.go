@@ -99,8 +99,10 @@ type Cause struct {
 type ClientTraffic struct {
 	usage.Traffic
 	// Limit is the limit that muted the client longest within RateWindow, or else the most
-	// utilized one. It is nil if none applies.
+	// utilized of the enforced ones, or else Observed. It is nil if none applies.
 	Limit *AppliedLimit `json:"limit"`
+	// Observed is the most utilized of the limits in observe mode.
+	Observed *AppliedLimit `json:"observed,omitempty"`
 }
 
 // matches reports whether c has the names and the search words of f.

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"hash/fnv"
+	"math"
 	"slices"
 
 	"kaasd/internal/kafka"
@@ -41,6 +42,8 @@ type UsageRows struct {
 	filter UsageFilter
 	usage  Usage
 	rows   map[rowKey]*usageRow
+
+	areOfBrokers bool // the clients of a row are its parts on several brokers
 }
 
 // usageRow is the sum of its clients. The rest of it describes its lead: the client that is
@@ -103,6 +106,11 @@ func (r *UsageRows) addRow(c ClientUsage, resolve LimitResolver) {
 	}
 	row.mixed = mixed
 	row.join(&next.ClientUsage)
+	if r.areOfBrokers {
+		row.Waiting = row.Waiting.Plus(next.Waiting)
+	} else {
+		row.Waiting = row.Waiting.Overlap(next.Waiting)
+	}
 }
 
 // join adds another client, or the same client on another broker.
@@ -117,7 +125,6 @@ func (c *ClientUsage) join(o *ClientUsage) {
 		c.Hashes, o.Hashes = o.Hashes, c.Hashes
 	}
 	c.Hashes = append(c.Hashes, o.Hashes...)
-	c.Waiting = c.Waiting.Overlap(o.Waiting)
 	c.Throttling.Overlap(o.Throttling)
 	c.Produce.Overlap(o.Produce.Throttling)
 	c.Fetch.Overlap(o.Fetch.Throttling)
@@ -130,11 +137,16 @@ func (row *usageRow) resolveLimits() {
 	}
 	row.resolve(&row.ClientUsage)
 	row.resolve = nil
-	for _, l := range []*AppliedLimit{row.Produce.Limit, row.Fetch.Limit} {
-		if l != nil && row.Clients > 1 {
+	for _, field := range row.limits() {
+		if l := *field; l != nil && row.Clients > 1 {
 			l.PerClient = l.PerClient || row.mixed || l.isForClientID()
 		}
 	}
+}
+
+// limits returns the fields that hold a limit.
+func (c *ClientUsage) limits() [4]**AppliedLimit {
+	return [...]**AppliedLimit{&c.Produce.Limit, &c.Fetch.Limit, &c.Produce.Observed, &c.Fetch.Observed}
 }
 
 func (l *AppliedLimit) isForClientID() bool {
@@ -149,6 +161,9 @@ func (row *usageRow) rank(o Order) [2]float64 {
 		return [2]float64{}
 	case ByUse:
 		row.resolveLimits()
+		if row.Throttled {
+			return [2]float64{math.Inf(1), row.ThrottledShare}
+		}
 		return [2]float64{max(row.Produce.utilization(), row.Fetch.utilization()), rate}
 	case ByThrottle:
 		return [2]float64{row.ThrottledShare, rate}
@@ -160,7 +175,7 @@ func (t *ClientTraffic) utilization() float64 {
 	if t.Rate == 0 || t.Limit == nil {
 		return 0
 	}
-	return t.Limit.Utilisation
+	return max(t.Limit.Utilisation, cmp.Or(t.Observed, t.Limit).Utilisation)
 }
 
 // Usage returns the result.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 
 	"kaasd/internal/quota/policy"
@@ -29,6 +30,7 @@ func (r TenantReports) UserStatus(user string, limits []AppliedLimit) stored.Sta
 		}
 		if l.Expiry != nil {
 			limit.EndsAt = l.Expiry.At
+			limit.Then = cmp.Or(l.Expiry.Then, &Value{}).Limit
 		}
 		switch e := l.Entity; {
 		case l.Scope == ScopePool:

@@ -21,6 +21,7 @@ type Status struct {
 	Broker        int32   `json:"broker"`         // differs
 	Mode          string  `json:"mode"`           // enforce or observe
 	WindowSeconds float64 `json:"window_seconds"` // over which rates and throttled shares are measured
+	Clustered     bool    `json:"clustered,omitempty"`
 	// ClientIDQuotas is set if the quota model has quotas for client IDs.
 	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
 	// Waiting is the tenant's longest wait for a turn. Take the one with the largest share.
@@ -162,6 +163,7 @@ type LimitStatus struct {
 	PerBroker bool   `json:"per_broker,omitempty"`
 
 	EndsAt time.Time `json:"ends_at,omitzero"` // of an override that ends by itself
+	Then   float64   `json:"then,omitempty"`   // the limit after EndsAt; 0 is none
 }
 
 // Encode returns s as JSON that fits into a Kafka string. It shortens long names, and omits

@@ -44,15 +44,15 @@ func (r Report) problemLines() (lines []string) {
 	for _, b := range r.Bottlenecks[:min(len(r.Bottlenecks), maxProblems)] {
 		h := b.Heaviest
 		line := fmt.Sprintf("%s uses %s of %s (%s)",
-			applicationName(h.User, h.Application), formatPercent(h.Share), limitName(b.Limit), formatRate(b.Limit.Quota, b.Limit.Limit))
+			applicationName(h.User, h.Application), formatPercent(h.Share), limitName(b.Limit), formatLimit(b.Limit))
 		if h.Command == "" {
 			lines = append(lines, line)
 			continue
 		}
 		lines = append(lines, line+". To limit it:", "  "+output.Printable(h.Command))
 	}
-	if slices.ContainsFunc(r.Clients, func(c Row) bool { return c.Waiting.IsForSync() }) {
-		lines = append(lines, "sync: "+turns.SyncRemedy)
+	if slices.ContainsFunc(r.Clients, func(c Row) bool { return c.Waiting.NeedsSyncRemedy(c.clientThrottled) }) {
+		lines = append(lines, "sync: "+turns.SyncRemedy(r.Status.Clustered))
 	}
 	return lines
 }

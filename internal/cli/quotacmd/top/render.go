@@ -41,8 +41,8 @@ func (r *Report) dropRepeatedQuotas() {
 
 func (r Report) tableLines(width int) []string {
 	var sections [][]string
-	tables := []table{quotaTable, sharedTable, clientTable}
-	for i, rows := range [][]Row{r.Rows, r.Shared, r.Clients} {
+	tables := []table{clientTable, sharedTable, quotaTable}
+	for i, rows := range [][]Row{r.Clients, r.Shared, r.Rows} {
 		if len(rows) > 0 {
 			sections = append(sections, tables[i].lines(rows, r.AsOf, width))
 		}

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/input/duration"
+	"kaasd/internal/quota/report"
 )
 
 // A table lists its columns. Those in optional appear only if a row has a value.
@@ -23,8 +24,8 @@ type table struct{ columns, optional string }
 var (
 	quotaTable  = table{"QUOTA USER CLIENT-ID IP LIMIT RATE USE THROTTLED TOTAL LAST REQ/S MUTED", "IP"}
 	clientTable = table{
-		"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE EXCESS THROTTLED BY WAITING TOTAL LAST MUTED",
-		"IDS POOL EXCESS BY WAITING",
+		"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE OBSERVED EXCESS THROTTLED BY WAITING TOTAL LAST MUTED",
+		"IDS POOL OBSERVED EXCESS BY WAITING",
 	}
 	sharedTable = table{"SHARED NAME LIMIT SHARE RATE USE EXCESS THROTTLED TOTAL LAST MUTED", "SHARE EXCESS"}
 )
@@ -50,10 +51,11 @@ func (r Row) cells(now time.Time) map[string]string {
 		cells["LIMIT"], cells["RATE"] = "", ""
 	}
 	if r.Limit != nil {
-		cells["LIMIT"], cells["USE"] = clientquota.Format(r.Quota, *r.Limit), formatPercent(r.Use)
-		if r.Scope == scopeBroker { // a share is not a round number
-			cells["LIMIT"] = formatRate(r.Quota, *r.Limit)
-		}
+		cells["LIMIT"] = formatLimit(report.AppliedLimit{Quota: r.Quota, Scope: r.Scope, Limit: *r.Limit})
+		cells["USE"] = formatPercent(r.Use)
+	}
+	if r.Observed != nil {
+		cells["OBSERVED"] = formatLimit(*r.Observed)
 	}
 	if r.Each && r.Limit != nil {
 		cells["LIMIT"] += " each"
@@ -64,7 +66,7 @@ func (r Row) cells(now time.Time) map[string]string {
 	if r.Share > 0 {
 		cells["SHARE"] = formatRate(r.Quota, r.Share)
 	}
-	if r.Mode == "observe" && r.Quota != clientquota.Request.Short || r.Excess > 0 {
+	if r.Mode == "observe" && r.Quota != clientquota.Request.Short || r.Excess > 0 || r.Observed != nil {
 		cells["EXCESS"] = formatRate(r.Quota, r.Excess)
 	}
 	if r.LastThrottledAt != nil {
@@ -179,4 +181,11 @@ func formatRate(key string, rate float64) string {
 		return bytesize.Approx(rate) + "/s"
 	}
 	return clientquota.Format(key, round(rate))
+}
+
+func formatLimit(l report.AppliedLimit) string {
+	if l.Scope == scopeBroker { // a share is not a round number
+		return formatRate(l.Quota, l.Limit)
+	}
+	return clientquota.Format(l.Quota, l.Limit)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 )
@@ -35,7 +36,7 @@ func clientRows(clients []report.ClientUsage, group report.Grouping) (rows []Row
 			if c.Clients > 1 {
 				row.ClientID, row.Clients = &c.Application, c.Clients
 			}
-			row.Waiting = c.Waiting
+			row.Waiting, row.clientThrottled = c.Waiting, c.ThrottledShare
 			row.Stored = c.Stored && row.Scope == report.ScopePool
 			rows = append(rows, row)
 		}
@@ -48,9 +49,15 @@ func clientRows(clients []report.ClientUsage, group report.Grouping) (rows []Row
 func rowsOfClient(c report.ClientUsage) (rows []Row) {
 	for key, t := range map[clientquota.Key]report.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
 		row := trafficRow(key, t.Traffic)
-		if l := t.Limit; l != nil {
+		if l := t.Limit; l != nil && l.Limit > 0 {
 			row.Each = l.PerClient || l.PerBroker
-			row.Limit, row.Use, row.Scope, row.Name, row.Mode = &l.Limit, l.Utilisation, l.Scope, l.Name, l.Mode
+			row.Limit, row.Use, row.Scope, row.Name, row.Mode = &l.Limit, t.Rate/l.Limit, l.Scope, l.Name, l.Mode
+			if row.Each { // the rate is a sum, so the busiest client or broker stands for all
+				row.Use = l.Utilisation
+			}
+			if l.Mode == policy.ModeEnforce {
+				row.Observed = t.Observed
+			}
 		}
 		if t.Bytes > 0 {
 			rows = append(rows, row)

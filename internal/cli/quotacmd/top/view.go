@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/limit/turns"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 )
 
@@ -39,10 +40,13 @@ type Row struct {
 	Share  float64 `json:"share,omitempty"` // of the broker total, for a pool
 	Excess float64 `json:"observed_excess_rate,omitempty"`
 
+	Observed *report.AppliedLimit `json:"observed,omitempty"` // of a client, beside an enforced Limit
+
 	Clients int  `json:"clients,omitempty"`    // if several share the row
 	Each    bool `json:"limit_each,omitempty"` // each client or broker of the row has this limit
 
-	unmeasured bool // the broker reports neither the rate nor the limit for a single client
+	clientThrottled float64 // ThrottledShare of the client, by limits of any kind
+	unmeasured      bool    // the broker reports neither the rate nor the limit for a single client
 }
 
 // Deltas are the rates between two samples.
@@ -201,7 +205,7 @@ func (v *view) compare(x, y Row) int {
 	order, byQuota := 0, clientquota.CompareKeys(x.Quota, y.Quota)
 	switch v.Sort {
 	case "use":
-		order = cmp.Or(cmp.Compare(y.activeUse(), x.activeUse()), cmp.Compare(y.Rate, x.Rate))
+		order = cmp.Or(model.TrueFirst(x.ThrottledShare > 0, y.ThrottledShare > 0), cmp.Compare(y.activeUse(), x.activeUse()), cmp.Compare(y.Rate, x.Rate))
 	case "rate": // rates of different quotas have different units
 		order = cmp.Or(byQuota, cmp.Compare(y.Rate, x.Rate))
 	case "throttle":

@@ -1,0 +1,74 @@
+package report
+
+import (
+	"slices"
+
+	"kaasd/internal/quota/model"
+)
+
+// Draft is a set of changes whose effects are asked for. It has no secret.
+type Draft struct {
+	Users     map[string]DraftUser `json:"users,omitempty"`
+	Overrides []DraftOverride      `json:"overrides,omitempty"` // in order
+}
+
+// DraftUser is the whole object "quotas" of a user in the credentials file.
+type DraftUser struct {
+	Quotas       map[string]float64 `json:"quotas,omitempty"` // by Kafka's key
+	Observe      bool               `json:"observe,omitempty"`
+	BurstSeconds float64            `json:"burst_seconds,omitempty"`
+}
+
+// DraftOverride is an entry of AlterClientQuotas.
+type DraftOverride struct {
+	Entity EntityName         `json:"entity"`
+	Set    map[string]float64 `json:"set,omitempty"`
+	Remove []string           `json:"remove,omitempty"`
+}
+
+// Ops returns the operations of the entry.
+func (o DraftOverride) Ops() (ops []model.Op) {
+	for _, v := range model.Limits(o.Set).Values() {
+		ops = append(ops, model.Op{Key: v.Key, Value: v.Value})
+	}
+	for _, key := range o.Remove {
+		ops = append(ops, model.Op{Key: key, Remove: true})
+	}
+	return ops
+}
+
+// Effect is what a change does to all clients of an entity.
+type Effect struct {
+	Entity EntityName    `json:"entity"`
+	Level  string        `json:"level"`
+	Quotas []QuotaEffect `json:"quotas"` // the keys that have any value
+}
+
+// QuotaEffect is one key of an Effect.
+type QuotaEffect struct {
+	Before Resolution `json:"before"`
+	After  Resolution `json:"after"`
+}
+
+// IsOwn reports whether a value is set on the entity itself.
+func (e Effect) IsOwn(v Value) bool {
+	hasSamePrefix := e.Entity.ClientIDPrefix == nil || *e.Entity.ClientIDPrefix == v.ClientIDPrefix
+	return v.Level == e.Level && hasSamePrefix
+}
+
+// Since returns the effect of replacing an earlier draft of the same entity with that of e.
+func (e Effect) Since(earlier Effect) Effect {
+	e.Quotas = slices.Clone(e.Quotas)
+	for i := range e.Quotas {
+		e.Quotas[i].Before = Resolution{Quota: e.Quotas[i].After.Quota}
+	}
+	for _, q := range earlier.Quotas {
+		i := slices.IndexFunc(e.Quotas, func(other QuotaEffect) bool { return other.After.Quota == q.After.Quota })
+		if i < 0 {
+			i = len(e.Quotas)
+			e.Quotas = append(e.Quotas, QuotaEffect{After: Resolution{Quota: q.After.Quota}})
+		}
+		e.Quotas[i].Before = q.After
+	}
+	return e
+}
