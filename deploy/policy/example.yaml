@@ -4,7 +4,7 @@ quotas:                       # base quotas; these two need quota.model=kafka
   - {client_id: loader, produce: 5MiB}
   - {user_default: true, fetch: 20MiB}
 broker: {produce: 100MiB, fetch: 200MiB}   # the total, shared fairly
-pools:                        # a client belongs to the first pool that matches
+pools:                        # the first that matches, enforced ones before observed
   - name: analytics
     users: [bi, "etl-*"]      # a trailing * makes a prefix
     produce: 20MiB            # one limit for all members together

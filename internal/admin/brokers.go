@@ -32,6 +32,7 @@ type Peers interface {
 type Coverage struct {
 	Included []kafka.BrokerID `json:"included"`
 	Missing  []MissingBroker  `json:"missing"`
+	Problem  string           `json:"problem,omitempty"` // anything else that the response lacks
 }
 
 // Warnings describes the missing brokers. c may be nil.
@@ -41,6 +42,9 @@ func (c *Coverage) Warnings() (warnings []string) {
 	}
 	for _, b := range c.Missing {
 		warnings = append(warnings, fmt.Sprintf("broker %d is missing: %s", b.ID, b.Reason))
+	}
+	if c.Problem != "" {
+		warnings = append(warnings, c.Problem)
 	}
 	return warnings
 }
@@ -92,11 +96,12 @@ func (v view[T]) route(s *Server, path, description string) route {
 func (v view[T]) reply(s *Server, path string, r *http.Request) reply {
 	query := r.URL.RawQuery
 	q, _ := url.ParseQuery(query) // local reports a malformed query
-	if q.Has("brokers") && q.Get("brokers") != "all" {
-		return errorReply(http.StatusBadRequest, fmt.Errorf("brokers=%q must be all", q.Get("brokers")))
+	all, err := wantsAllBrokers(q)
+	if err != nil {
+		return errorReply(http.StatusBadRequest, err)
 	}
 	peers := s.peers()
-	all := q.Has("brokers") && peers != nil
+	all = all && peers != nil
 	own, err := v.local(query, all)
 	if err != nil {
 		return errorReply(http.StatusBadRequest, err)
@@ -117,24 +122,32 @@ func (v view[T]) reply(s *Server, path string, r *http.Request) reply {
 // withPeers combines own with the parts of the other brokers.
 func (v view[T]) withPeers(ctx context.Context, s *Server, own T, path, query string) T {
 	peers := s.peers()
+	others := peers.Others()
+	parts, c := callPeers(ctx, s.deps.NodeID, others, func(ctx context.Context, id kafka.BrokerID) (part T, err error) {
+		body, err := peers.Call(ctx, id, path, query)
+		if err == nil {
+			err = json.Unmarshal(body, &part)
+		}
+		return part, err
+	})
+	c.Missing = append(s.roster.departed(others, time.Now()), c.Missing...)
+	return v.merge(append([]T{own}, parts...), query, c)
+}
+
+// callPeers calls the other brokers at the same time, and returns the parts of those that respond.
+func callPeers[T any](
+	ctx context.Context, self kafka.BrokerID, others []kafka.BrokerID, call func(context.Context, kafka.BrokerID) (T, error),
+) (parts []T, c *Coverage) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	others := peers.Others()
 	results, errs := make([]T, len(others)), make([]error, len(others))
 	var calls sync.WaitGroup
 	for i, id := range others {
-		calls.Go(func() {
-			body, err := peers.Call(ctx, id, path, query)
-			if err == nil {
-				err = json.Unmarshal(body, &results[i])
-			}
-			errs[i] = err
-		})
+		calls.Go(func() { results[i], errs[i] = call(ctx, id) })
 	}
 	calls.Wait()
 
-	parts := []T{own}
-	c := &Coverage{Included: []kafka.BrokerID{s.deps.NodeID}, Missing: s.roster.departed(others, time.Now())}
+	c = &Coverage{Included: []kafka.BrokerID{self}, Missing: []MissingBroker{}}
 	for i, id := range others {
 		if errs[i] != nil {
 			c.Missing = append(c.Missing, MissingBroker{id, errs[i].Error()})
@@ -144,7 +157,7 @@ func (v view[T]) withPeers(ctx context.Context, s *Server, own T, path, query st
 		c.Included = append(c.Included, id)
 	}
 	slices.Sort(c.Included)
-	return v.merge(parts, query, c)
+	return parts, c
 }
 
 // peers returns nil on a single node.
@@ -175,6 +188,9 @@ func (s *Server) ServePeer(ctx context.Context, path, query string) ([]byte, err
 	}
 	if invalid != nil {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "%v", invalid)
+	}
+	if encoded, isEncoded := part.([]byte); isEncoded {
+		return encoded, nil
 	}
 	var body bytes.Buffer
 	err := encodeJSON(&body, part)

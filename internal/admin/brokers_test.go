@@ -80,7 +80,7 @@ func TestTenantsOfAllBrokers(t *testing.T) {
 	}, all.Tenants[0].Resources); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(&Coverage{[]kafka.BrokerID{1, 2}, []MissingBroker{{3, "unreachable"}}}, all.Brokers); diff != "" {
+	if diff := cmp.Diff(&Coverage{Included: []kafka.BrokerID{1, 2}, Missing: []MissingBroker{{3, "unreachable"}}}, all.Brokers); diff != "" {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff([]Holding{{Resource: "partitions", Unit: "count", Used: 5, Limit: 10, Utilisation: 0.5}}, all.Budgets); diff != "" {

@@ -21,12 +21,12 @@ type Effects struct {
 	Effects []report.Effect `json:"effects"`
 }
 
-// withDraft returns the handler of a route that takes a report.Draft. The route serves one request at a time,
-// so it holds one draft. The server's timeouts bound what a slow client can cost the others.
+// withDraft returns the handler of a route that takes a report.Draft. These routes serve one request at a time,
+// so they hold one draft. The server's timeouts bound what a slow client can cost the others.
 func (s *Server) withDraft(build func(*http.Request, report.Draft) reply) http.HandlerFunc {
-	one, b := newBuilder(), newBuilder()
+	b := newBuilder()
 	return func(w http.ResponseWriter, r *http.Request) {
-		err := one.run(r.Context(), func() {
+		err := s.drafts.run(r.Context(), func() {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(headerTimeout)) // the wait does not count
 			var d report.Draft
 			if err := json.UnmarshalRead(http.MaxBytesReader(w, r.Body, maxDraftBytes), &d, json.RejectUnknownMembers(true)); err != nil {
@@ -41,11 +41,12 @@ func (s *Server) withDraft(build func(*http.Request, report.Draft) reply) http.H
 	}
 }
 
-func (s *Server) effects(_ *http.Request, d report.Draft) reply {
+func (s *Server) effects(r *http.Request, d report.Draft) reply {
 	if n := len(d.Users) + len(d.Overrides); n > MaxDraftChanges {
 		return errorReply(http.StatusBadRequest, fmt.Errorf("the draft has %d changes, and the maximum is %d", n, MaxDraftChanges))
 	}
-	effects, err := s.deps.Effects(time.Now(), d)
+	m, _ := s.month(r.Context(), d.Selection(), true)
+	effects, err := s.deps.Effects(m, d)
 	if err != nil {
 		return errorReply(http.StatusBadRequest, err)
 	}

@@ -21,10 +21,11 @@ var responses = map[string]any{
 	"/v1/usage/peaks": Peaks{}, "/v1/bottlenecks": Bottlenecks{}, "/v1/policy": Policy{}, "/v1/tenants": Tenants{},
 	"/v1/history": History{}, "/v1/connections": Connections{}, "/v1/users": Users{}, "/v1/topics": Topics{},
 	"/v1/groups": Groups{}, "/v1/cluster": Cluster{}, "/v1/quotas/review": Review{}, "/v1/quotas/effects": Effects{},
+	"/v1/quotas/review-draft": Review{}, "/v1/quotas/forecast": Forecast{},
 }
 
 // peerFields appear only in the responses that brokers send to each other.
-var peerFields = regexp.MustCompile(`hashes$|^usage$`)
+var peerFields = regexp.MustCompile(`hashes$`)
 
 func TestReferenceIsUpToDate(t *testing.T) {
 	const path, marker = "../../docs/reference/http-api.md", "<!-- Generated below this line by \"make docs\". -->\n"
@@ -47,6 +48,7 @@ func reference(t *testing.T) string {
 	s := New(Options{Pprof: true}, Deps{}, zap.NewNop())
 	var others strings.Builder
 	w := fieldWriter{seen: map[reflect.Type]string{}}
+	var previous reflect.Type
 	for _, r := range s.routes {
 		if !strings.HasPrefix(r.path, "/v1/") {
 			fmt.Fprintf(&others, "| `%s` | %s |\n", r.path, r.description)
@@ -63,6 +65,10 @@ func reference(t *testing.T) string {
 		}
 		w.WriteString("\n\n")
 		w.endpoint = r.path
+		if reflect.TypeOf(response) == previous {
+			continue
+		}
+		previous = reflect.TypeOf(response)
 		w.writeObject(reflect.TypeOf(response), "")
 	}
 	return "\n## Endpoints\n\nBesides those under `/v1`, the broker serves these:\n\n| Path | Purpose |\n|---|---|\n" + others.String() + w.String()

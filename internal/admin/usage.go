@@ -8,7 +8,6 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/quota/usage"
 )
 
 // defaultUsageLimit is the number of clients that /v1/usage lists by default.
@@ -19,13 +18,6 @@ type Usage struct {
 	AsOf          time.Time `json:"as_of"`
 	WindowSeconds float64   `json:"window_seconds"`
 	report.Usage
-	Brokers *Coverage `json:"brokers,omitempty"`
-}
-
-// Peaks is the response of /v1/usage/peaks.
-type Peaks struct {
-	AsOf time.Time `json:"as_of"`
-	usage.Peaks
 	Brokers *Coverage `json:"brokers,omitempty"`
 }
 
@@ -72,19 +64,6 @@ func (s *Server) usageView() view[Usage] {
 		f, _ := parseUsageFilter(query)
 		merged := report.MergeUsage(report.Each(parts, func(u Usage) report.Usage { return u.Usage }), f, s.deps.ClusterWideQuotas)
 		return Usage{parts[0].AsOf, parts[0].WindowSeconds, merged, c}
-	}}
-}
-
-func (s *Server) peaksView() view[Peaks] {
-	local := func(query string, _ bool) (Peaks, error) {
-		if _, err := parseQuery(query, "brokers"); err != nil {
-			return Peaks{}, err
-		}
-		now := time.Now()
-		return Peaks{AsOf: now.UTC(), Peaks: s.deps.Peaks(now)}, nil
-	}
-	return view[Peaks]{local, func(parts []Peaks, _ string, c *Coverage) Peaks {
-		return Peaks{parts[0].AsOf, report.MergePeaks(report.Each(parts, func(p Peaks) usage.Peaks { return p.Peaks }), s.deps.ClusterWideQuotas), c}
 	}}
 }
 

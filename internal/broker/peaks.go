@@ -6,20 +6,17 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"time"
 
+	"kaasd/internal/admin"
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/quota/usage"
 	"kaasd/internal/storage/vfs"
 )
 
-const (
-	// peaksFile is in the data directory of a single node. Backups leave it out.
-	peaksFile = "usage-peaks"
-	// maxPeaksSize is above what the largest budget for peaks can hold.
-	maxPeaksSize = 32 << 20
-)
+// peaksFile is in the data directory of a single node. Backups leave it out.
+const peaksFile = "usage-peaks"
 
 // peakFile is the quota.PeakStore of a single node.
 type peakFile struct {
@@ -34,10 +31,10 @@ func (f peakFile) Load(context.Context) ([]byte, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
-	case size > maxPeaksSize:
+	case size > peaks.MaxSize:
 		return []byte{}, nil // damaged, and to be replaced
 	}
-	return vfs.ReadFile(f.fsys, f.path, maxPeaksSize)
+	return vfs.ReadFile(f.fsys, f.path, peaks.MaxSize)
 }
 
 func (f peakFile) Save(_ context.Context, data []byte) error {
@@ -52,17 +49,42 @@ func (b *Broker) peakService() []service {
 	return []service{{"peak rates", b.peakKeeper.Run}}
 }
 
-// peaks leaves out the users that were deleted, if the broker can tell.
-func (b *Broker) peaks(now time.Time) usage.Peaks {
-	peaks := b.quotas.Peaks(now)
-	if b.opened.Load() && !b.cfg.AdmitsUnknownUsers() {
-		file := b.credentials.Snapshot()
-		peaks.Users = slices.DeleteFunc(peaks.Users, func(p usage.Peak) bool { return !b.userExists(file, p.Name) })
-	}
-	return peaks
+// peakSource implements admin.PeakSource.
+type peakSource struct{ b *Broker }
+
+var _ admin.PeakSource = peakSource{}
+
+func (p peakSource) Snapshot(selected peaks.Selection) *peaks.Snapshot {
+	return p.b.quotas.PeakSnapshot(selected)
 }
 
-func (b *Broker) review(peaks usage.Peaks, user *string) report.Review {
-	logins := slices.AppendSeq(append(b.apiUsers(), b.configuredUsers()...), maps.Keys(b.credentials.Snapshot().Users))
-	return b.quotas.Review(logins, peaks, user)
+func (p peakSource) Stored(ctx context.Context, except []kafka.BrokerID) ([]*peaks.Snapshot, error) {
+	return p.b.storedPeaks(ctx, except)
+}
+
+func (p peakSource) Summarize(m *peaks.Month) peaks.Summary {
+	s, isDeleted := p.b.quotas.Summarize(m), p.b.isDeletedUser()
+	s.Users = slices.DeleteFunc(s.Users, func(p peaks.Peak) bool { return isDeleted(p.Name) })
+	return s
+}
+
+// isDeletedUser returns a test for the users whose peaks reports leave out, if the broker can tell.
+func (b *Broker) isDeletedUser() func(string) bool {
+	canTell, file := b.opened.Load() && !b.cfg.AdmitsUnknownUsers(), b.credentials.Snapshot()
+	return func(user string) bool { return canTell && !b.userExists(file, user) }
+}
+
+func (b *Broker) review(m *peaks.Month, q report.ReviewQuery) (report.Review, error) {
+	q.Logins, q.IsDeleted = append(b.apiUsers(), b.configuredUsers()...), b.isDeletedUser()
+	if q.Draft == nil || !q.Draft.AllUsers {
+		q.Logins = slices.AppendSeq(q.Logins, maps.Keys(b.credentials.Snapshot().Users))
+	}
+	return b.quotas.Review(m, q)
+}
+
+func (b *Broker) tryQuota(m *peaks.Month, q report.TryQuery) (report.Tried, error) {
+	if user := q.Entity.User; user != nil && q.Entity == (report.EntityName{User: user}) {
+		q.InFile = b.credentials.Snapshot().Users[*user] != nil
+	}
+	return b.quotas.Try(m, q)
 }

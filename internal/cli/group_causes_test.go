@@ -59,7 +59,7 @@ func TestDescribeNamesAThrottledMember(t *testing.T) {
 	bank.fallBehind("t", client.Group{Name: "billing"})
 	bank.joinAt("billing", "t", "0")
 
-	const note = ` reads as "billing-\*", which for user shop is throttled .* by the tenant's fetch limit of 1.0 KiB/s`
+	const note = ` reads as "billing-\*", which for user shop is throttled .* by the tenant's fetch limit of 1 KiB/s`
 	awaitText(t, func() string { return shop.must("group describe") }, "group billing"+note)
 	awaitText(t, func() string { return b.must("group describe") }, "group shop.billing"+note,
 		"bank.billing .* 1 member", "!note.*bank")

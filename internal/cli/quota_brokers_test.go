@@ -37,10 +37,10 @@ func TestQuotaCommandsReachEachBrokerOfUserModel(t *testing.T) {
 	b := brokertest.StartCluster(t, 3).Broker(1)
 	file := writeFile(t, "Quota configs for user-principal 'a' are producer_byte_rate=3145728.0\n")
 	runInOrder(t, b, []commandCase{
-		{"quota set --user a produce=1MiB", exit.OK, `^(broker \d:\nuser a\n[^\n]*none -> 1 MiB/s\n){3}(note: [^\n]*\n){2}$`},
+		{"quota set --user a produce=1MiB", exit.OK, `^(broker \d:\nuser a\n[^\n]*none -> 1 MiB/s\n  forecast: [^\n]*\n){3}(note: [^\n]*\n){2}$`},
 		{"quota describe", exit.OK, `^(broker \d:\nENTITY[^\n]*\nuser a[^\n]*\n){3}$`},
 		{"quota export", exit.OK, `1048576`},
-		{"quota set --user a produce=2MiB --broker 2", exit.OK, `^broker 2:\nuser a\n[^\n]*1 MiB/s -> 2 MiB/s\nnote`},
+		{"quota set --user a produce=2MiB --broker 2", exit.OK, `^broker 2:\nuser a\n[^\n]*1 MiB/s -> 2 MiB/s\n  forecast: [^\n]*\nnote`},
 		{"quota describe --all-levels", exit.OK, `broker 1:.*1 MiB.*broker 2:.*2 MiB/s +- +2 MiB.*broker 3:.*1 MiB`},
 		{"quota describe", exit.OK, `warning: brokers \[2\] have other quotas than broker 1.*quota.model=kafka`},
 		{"quota describe --all-levels --broker 2 --http http://" + b.HTTP, exit.Usage, `belongs to broker 1, not 2`},
@@ -74,7 +74,7 @@ func TestQuotaCommandsChangeKafkaModelOnce(t *testing.T) {
 	c := brokertest.StartCluster(t, 2, func(c *broker.Config) { c.Quota.Model, c.Quota.Scope = "kafka", "cluster" })
 	const shared = `broker 2 of a cluster; usage is its own, but all brokers share`
 	runInOrder(t, c.Broker(2), []commandCase{
-		{"quota set --client-id c produce=1MiB --broker all", exit.OK, `^client-id c\n[^\n]*none -> 1 MiB/s\n$`},
+		{"quota set --client-id c produce=1MiB --broker all", exit.OK, `^client-id c\n[^\n]*none -> 1 MiB/s\n  forecast: [^\n]*\n$`},
 		{"quota set --client-id c produce=2MiB --broker 1", exit.Usage, `applies every quota change to all brokers`},
 		{"quota describe", exit.OK, `^ENTITY`},
 		{"quota describe --broker all", exit.OK, `^broker 1:.*1 MiB.*broker 2:.*1 MiB`},

@@ -113,7 +113,7 @@ quotas: [{user_default: true, fetch: 9MiB}, {client_id: etl, produce: 2MiB}, {cl
 	mustRun(t, nil, "perf", "produce", "--topic", "t", "--bytes", "1", "--client-id", "shop-1", "--bootstrap-server", b.Plain)
 	wantMatches(t, mustRun(t, nil, "quota", "describe", "--usage", "--http", "http://"+b.HTTP),
 		`^user ANONYMOUS +fetch +9 MiB/s \(\S*default\S*\) +enforce +- .* open$`,
-		`^client-id etl +produce +2 MiB/s +enforce +- +- +- +- +-$`,
+		`^client-id etl +produce +2 MiB/s +enforce +- +unknown +- +- +- +-$`,
 		`^client-id-prefix shop- +produce +3 MiB/s +enforce +[\d.]+ \S+ `,
 		`^produce +5.0 MiB/s +5.0 MiB/s +0 users `)
 }

@@ -18,7 +18,7 @@ func TestOverlappingQuotasAreNamed(t *testing.T) {
 	b.want("quota describe --user eve", "no quotas", `user eve has no produce quota, .* user-default \(1`)
 	b.wantWithout("quota describe --user ann", "no produce quota", "bob", "ip-default", "never applies")
 	b.want("quota describe --ip 10.0.0.1", `no connection quota, .* ip-default \(10/s\)`)
-	b.want("quota unset --user ann produce --dry-run", `-> none`, `user ann has no produce quota, .* user-default \(1`)
+	b.want("quota unset --user ann produce --dry-run", `2 MiB/s -> 1 MiB/s +\(from the default for users\)`, `user ann has no produce quota, .* user-default \(1`)
 
 	b.wantWithout("quota export", "tenant")
 	b.createTenant("shop", "--produce 1MiB")

@@ -32,13 +32,13 @@ func TestUserWithoutTenantSeesOnlyItself(t *testing.T) {
 		alice.background("perf produce --topic orders --client-id cart --duration 10m")
 		bob.background("perf produce --topic orders --client-id loader --duration 10m")
 
-		awaitText(t, func() string { return bob.must("tenant describe") }, `^loader +bob .*throttled`, `5.0 KiB/s \(user\), until 2`)
+		awaitText(t, func() string { return bob.must("tenant describe") }, `^loader +bob .*throttled`, `5 KiB/s \(user\), until 2.*, then none`)
 		awaitText(t, func() string { return alice.must("tenant describe") },
 			`^user alice, on 1 broker$`,
-			`^a produce quota of 1.0 KiB/s \(user\) +enforce$`, `^a pool's fetch limit of 7.0 MiB/s +observe$`,
-			`^cart +alice .* throttled \S+ by a produce quota of 1.0 KiB/s`)
+			`^a produce quota of 1 KiB/s \(user\) +enforce$`, `^a pool's fetch limit of 7 MiB/s +observe$`,
+			`^cart +alice .* throttled \S+ by a produce quota of 1 KiB/s`)
 		for _, command := range []string{"tenant describe", "tenant describe -o json"} {
-			alice.wantWithout(command, "bob", "loader", "5.0 KiB", ":5120,", "shop", "secret-pool", "admin")
+			alice.wantWithout(command, "bob", "loader", "of 5 KiB", ":5120,", "shop", "secret-pool", "admin")
 		}
 		b.want("tenant describe", "user admin, on", "name one of kaasd tenant list")
 	}

@@ -12,11 +12,14 @@ import (
 
 // auditChanges logs each difference between two snapshots. Changes to existing users come
 // first, so that a bulk import cannot push them beyond the limit on lines.
-func auditChanges(a *watch.Audit, old, next *Snapshot) {
+func auditChanges(a *watch.Audit, old, next *Snapshot, forecast func(kafka.Entity) zap.Field) {
 	defer a.Close()
+	if forecast == nil {
+		forecast = func(kafka.Entity) zap.Field { return zap.Skip() }
+	}
 	for u, n := range old.pairedWith(next) {
 		if n != nil {
-			auditUser(a, u, n)
+			auditUser(a, u, n, forecast)
 		}
 	}
 	for u, n := range old.pairedWith(next) {
@@ -69,13 +72,13 @@ func changedCredentialFields(old, next *User) (changed []string) {
 	return changed
 }
 
-func auditUser(a *watch.Audit, old, next *User) {
+func auditUser(a *watch.Audit, old, next *User, forecast func(kafka.Entity) zap.Field) {
 	if changed := changedCredentialFields(old, next); len(changed) > 0 {
 		a.Log("credential changed", next.auditName(), zap.String("auth_type", kafka.TruncateName(next.AuthType)), zap.Strings("fields", changed))
 	}
 	if !sameQuotas(old, next) {
 		a.Log("base quota changed", zap.String("entity", "user "+kafka.TruncateName(next.Username)),
-			zap.Any("old", old.QuotaFields()), zap.Any("new", next.QuotaFields()))
+			zap.Any("old", old.QuotaFields()), zap.Any("new", next.QuotaFields()), forecast(kafka.UserEntity(next.Username)))
 	}
 	if !slices.Equal(old.ACLs, next.ACLs) {
 		auditACLs(a, "ACL removed", old.ACLs, next.ACLs)

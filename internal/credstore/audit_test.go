@@ -69,7 +69,7 @@ func TestAuditListsChangedACLs(t *testing.T) {
 		}
 		return &Snapshot{Users: map[string]*User{"a": u}, listed: []*User{u}}
 	}
-	auditChanges(watch.NewAudit(fx.store.audit, fx.path), withACLs("kept", "old"), withACLs("new", "kept"))
+	auditChanges(watch.NewAudit(fx.store.audit, fx.path), withACLs("kept", "old"), withACLs("new", "kept"), nil)
 	want := []string{fmt.Sprintf("ACL removed map[acl:%s]", kafka.ACL{Name: "old"}), fmt.Sprintf("ACL added map[acl:%s]", kafka.ACL{Name: "new"})}
 	if diff := cmp.Diff(want, fx.auditLines()); diff != "" {
 		t.Error(diff)

@@ -19,6 +19,7 @@ const (
 	Unknown                  // an ignored field
 	UnmatchedACL             // a rule whose name may match nothing
 	MistypedName             // a username or tlsCN with characters that were probably not meant
+	NotObserved              // a quota that the mode beside it does not concern
 )
 
 // FailsValidation reports whether the file must be corrected, even if the broker applies it.

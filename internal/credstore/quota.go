@@ -110,6 +110,10 @@ func (r *reader) quotas() (map[string]float64, *tenant.Rates) {
 		values[i] = r.quota(quotaFields[i], quotaPaths[key])
 	})
 	produce, fetch := &values[0], &values[1]
+	if others := values[2:]; rates.Observe && slices.Max(others) > 0 {
+		r.report(NotObserved, r.currentLine(), "quotas."+modeField, "concerns only the byte rates, so the entry's other quotas are not observed: "+
+			"the kafka model enforces them")
+	}
 	if rates == (tenant.Rates{}) || *produce == 0 && *fetch == 0 {
 		return r.quotaMap(values), nil
 	}

@@ -57,7 +57,7 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 	s.collectIfLarge(next)
 	c := s.apply(a, old, next)
 	if a.Trigger != watch.TriggerStart {
-		auditChanges(watch.NewAudit(s.audit, s.path), old, next)
+		auditChanges(watch.NewAudit(s.audit, s.path), old, next, s.forecast)
 	}
 	s.logWarnings(warnings)
 	return true, fmt.Sprintf("%d users, %d added, %d removed, %d with changed quotas", len(next.Users), c.added, c.removed, c.quotas), nil
@@ -96,6 +96,7 @@ var warningMessages = [...]string{
 	Unknown:      "credentials: unknown fields are ignored",
 	UnmatchedACL: "credentials: some ACLs may match nothing",
 	MistypedName: "credentials: some values of username or tlsCN may be mistyped",
+	NotObserved:  "credentials: some quotas stay enforced, although their entry has the mode observe",
 }
 
 // logWarnings logs one line per kind, so that a large file cannot flood the log.

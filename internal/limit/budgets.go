@@ -10,7 +10,7 @@ const (
 // Estimated sizes that convert a budget to a number of entries.
 const (
 	FetchSessionPartitionBytes = 224  // one partition of a fetch session
-	ClientUsageBytes           = 3072 // the usage record and peak rates of one client
+	ClientUsageBytes           = 1272 // the usage record of one client
 	QuotaClientBytes           = 1024 // the token buckets of one client under a default quota
 	QuotaShareBytes            = 1024 // an active bucket, its report and a ledger entry under quota.scope=cluster
 )
@@ -24,6 +24,8 @@ const (
 	minShared = 8*mib - fixedTables
 	// minRequests is the minimum of queued.max.request.bytes.
 	minRequests = mib
+	// maxPeaks holds a month of about 70,000 users.
+	maxPeaks = 96 * mib
 )
 
 // Budgets holds the maximum size in bytes of each kind of state that clients
@@ -51,7 +53,8 @@ type Budgets struct {
 	QuotaOverrides int64 // quotas set through the API
 	QuotaClients   int64 // token buckets of clients that no quota names
 	QuotaShares    int64 // reports and ledger entries; 0 unless ReserveQuotaShares is called
-	ClientUsage    int64 // usage of disconnected clients, and peak rates
+	ClientUsage    int64 // usage of disconnected clients
+	Peaks          int64 // a month of peak rates
 	SCRAM          int64 // SCRAM credentials set through the API
 	ACLs           int64 // ACL bindings
 
@@ -86,7 +89,8 @@ func NewBudgets(memoryLimit int64) Budgets {
 		{&b.ReadBuffers, 16 * mib},
 		{&b.QuotaOverrides, 32 * mib},
 		{&b.QuotaClients, 100_000 * QuotaClientBytes},
-		{&b.ClientUsage, 30 * mib},
+		{&b.ClientUsage, 10_240 * ClientUsageBytes},
+		{&b.Peaks, 10_240 * 1800},
 		{&b.SCRAM, 16 * mib},
 		{&b.ACLs, 24 * mib},
 	}
@@ -107,6 +111,16 @@ func NewBudgets(memoryLimit int64) Budgets {
 	if short := minRequests - b.Requests; short > 0 {
 		b.Requests += short
 		b.QuotaClients -= short // the largest budget under such a limit
+	}
+	// Peaks grow into what no budget has, and then into QuotaClients, whose full token buckets can be evicted at no cost.
+	if short := fraction(18, 0, maxPeaks, maxPeaks) - b.Peaks; short > 0 {
+		unassigned := short
+		if memoryLimit > 0 {
+			unassigned = min(short, max(memoryLimit-b.Connections-fixedTables-total, 0))
+		}
+		taken := min(short-unassigned, b.QuotaClients*2/5)
+		b.QuotaClients -= taken
+		b.Peaks += unassigned + taken
 	}
 	return b
 }

@@ -45,7 +45,7 @@ func TestBudgetsHavePreferredSizesWithEnoughMemory(t *testing.T) {
 		want := Budgets{
 			Connections: tt.limit / 2, Requests: 64 * mib, Decompression: 128 * mib, FetchSessions: 48 * mib,
 			GroupMembers: tt.members, GroupOffsets: tt.offsets, Producers: tt.members, Transactions: tt.transactions, Cleaner: 128 * mib, IndexCache: 32 * mib,
-			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 102_400_000, ClientUsage: 30 * mib, SCRAM: 16 * mib, ACLs: 24 * mib,
+			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 102_400_000, ClientUsage: 13_025_280, Peaks: 96 * mib, SCRAM: 16 * mib, ACLs: 24 * mib,
 			GroupConfigs: 4 * mib,
 		}
 		if diff := cmp.Diff(want, NewBudgets(tt.limit), cmp.AllowUnexported(Overdraft{})); diff != "" {

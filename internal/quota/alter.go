@@ -121,7 +121,8 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 
 // checkOps takes kaasd's own operations out of a change, and validates the others.
 func (e *Enforcer) checkOps(c *change) {
-	if i := slices.Index(c.ops, model.Op{Key: kafka.QuotaRestore, Remove: true}); i >= 0 && e.model.OverridesAllKeys {
+	isMarker := func(op model.Op) bool { return op.Remove && op.Key == kafka.QuotaRestore }
+	if i := slices.IndexFunc(c.ops, isMarker); i >= 0 && e.model.OverridesAllKeys {
 		c.ops = slices.Concat(c.ops[:i], c.ops[i+1:])
 		c.restores = true
 	}

@@ -6,6 +6,7 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
@@ -139,7 +140,7 @@ func (e *Enforcer) appliedLimits(c usage.Key, m membership, topics []*sharedLimi
 			Level: e.levelOf(x), Entity: new(report.NameOf(x.entity)), SharedBy: model.SharedBy(owner), BurstSeconds: x.burst.Seconds(),
 		}
 		if x.observed {
-			limit.Utilisation = e.observer.rate(observedKey{owner, k}, e.clock, now) / x.limit
+			limit.Utilisation = e.observer.rate(peaks.TrialKey{Owner: owner, Kind: k}, e.clock, now) / x.limit
 		} else if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
 			limit.Utilisation = a.buckets[k].Rates(a.buckets[k].Totals(), now).Units / x.limit
 		}

@@ -10,11 +10,24 @@
 //
 //	model      entities, keys, precedence and validation of both quota models
 //	bucket     the token bucket, its fetch schedule and its mutes
-//	usage      traffic and peak rates per client
+//	usage      traffic per client
+//	peaks      a month of peak rates, and the forecast of a quota
 //	report     Prometheus collectors and the views of the HTTP API
 //	policy     the policy file
 //	fairshare  division of the broker total
 //	ledger     division of cluster-wide budgets
+//
+// # Files
+//
+//	which value wins   precedence.go, over base.go, store.go and expiring.go; draft.go for changes not made
+//	changes            alter*.go and tenant_admin.go from the API, reload*.go from the files
+//	token buckets      account.go, effective.go, affected.go, match.go, lookup.go, sweep.go
+//	charging           client.go, grant.go, join.go, mute.go, request.go, mutation.go, admission.go
+//	shared limits      shared_*.go, broker_total.go, share.go, equal_part.go, topic_index.go
+//	observed quotas    observed.go, trial.go
+//	cluster scope      cluster_*.go
+//	views              resolve.go, applied_limit.go, review.go, forecast.go, describe.go, *status.go
+//	metrics and peaks  snapshot.go, series.go, peaks.go, peak_keeper.go
 //
 // # Accounts
 //

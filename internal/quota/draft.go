@@ -9,16 +9,18 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/tenant"
 )
 
 // draft holds changes that are not made. A view with it shows what they would do.
 type draft struct {
-	overrides map[kafka.Entity]Setting
-	users     map[string]fileQuotas // of the credentials file
-	levels    [model.MaxLevels]bool
-	named     []kafka.Entity // each once
+	overrides   map[kafka.Entity]Setting
+	users       map[string]fileQuotas // of the credentials file
+	hasAllUsers bool                  // so that the file has no others
+	levels      [model.MaxLevels]bool
+	named       []kafka.Entity // each once
 }
 
 // apply returns l as it would be after the changes.
@@ -26,39 +28,57 @@ func (d *draft) apply(l layers) layers {
 	if s, found := d.overrides[l.entity]; found {
 		l = l.with(s.Limits, s.Expiring)
 	}
-	if q, found := d.users[l.entity.User.Name]; found && isUser(l.entity) {
+	if q, found := d.users[l.entity.User.Name]; (found || d.hasAllUsers) && isUser(l.entity) {
 		l.files[0] = q
 	}
 	return l
 }
 
-// Effects returns the limits of each entity that a draft names, before and after it. It changes nothing.
-func (e *Enforcer) Effects(now time.Time, d report.Draft) ([]report.Effect, error) {
+// Effects returns the limits of each entity that a draft names, before and after it, and the forecasts of its own byte
+// rates. It changes nothing.
+func (e *Enforcer) Effects(month *peaks.Month, d report.Draft) ([]report.Effect, error) {
 	e.mu.RLock()
-	defer e.mu.RUnlock()
-	after, err := e.drafted(now, d)
+	before := e.present()
+	after, err := e.drafted(month.Now, d)
+	e.mu.RUnlock()
 	if err != nil {
 		return nil, err
 	}
-	before := e.present()
-	effects := make([]report.Effect, len(after.draft.named))
-	for i, entity := range after.draft.named {
-		effect := report.Effect{Entity: report.NameOf(entity), Level: e.model.LevelName(e.model.LevelOf(entity))}
-		was, is := before.resolve(entity, before.entities(entity)), after.resolve(entity, after.entities(entity))
-		for k := range is {
-			if was[k].HasValue() || is[k].HasValue() {
-				effect.Quotas = append(effect.Quotas, report.QuotaEffect{Before: was[k], After: is[k]})
+	j := &judge{view: after, month: month}
+	return report.Each(after.draft.named, func(entity kafka.Entity) report.Effect { return j.effect(before, entity) }), nil
+}
+
+func (j *judge) effect(before view, entity kafka.Entity) report.Effect {
+	e := j.enforcer
+	effect := report.Effect{Entity: report.NameOf(entity), Level: e.model.LevelName(e.model.LevelOf(entity))}
+	e.mu.RLock()
+	was, is := before.resolve(entity, before.entities(entity)), j.resolve(entity, j.entities(entity))
+	rates := [...]limits{j.limits(entity, &e.model.Keys[model.Produce]), j.limits(entity, &e.model.Keys[model.Fetch])}
+	e.mu.RUnlock()
+	for k := range is {
+		q := report.QuotaEffect{Before: was[k], After: is[k]}
+		// After a removal, a user's clients get the forecast of its default.
+		forecast := func(x value) *peaks.Forecast {
+			if !x.isSet() || x.entity != entity && !isUser(entity) {
+				return nil
 			}
+			return j.forecast(entity, x, model.Kind(k), nil)
 		}
-		effects[i] = effect
+		if k < model.Directions {
+			q.Forecast, q.ObservedForecast = forecast(rates[k].enforced), forecast(rates[k].observed)
+		}
+		if q.Before.HasValue() || q.After.HasValue() {
+			effect.Quotas = append(effect.Quotas, q)
+		}
 	}
-	return effects, nil
+	return effect
 }
 
 // drafted returns the view after a draft, by the rules of Alter and SetCredentials. It leaves out the changes
 // that Alter would reject. The caller holds mu.
 func (e *Enforcer) drafted(now time.Time, changes report.Draft) (view, error) {
 	d := &draft{overrides: map[kafka.Entity]Setting{}, users: make(map[string]fileQuotas, len(changes.Users))}
+	d.hasAllUsers = changes.AllUsers
 	v := view{enforcer: e, base: e.base, draft: d}
 	for _, user := range slices.Sorted(maps.Keys(changes.Users)) {
 		q, err := e.draftedUser(changes.Users[user])

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
@@ -86,11 +87,13 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 	}
 	e.shared = sharedState{
 		clock: e.clock, meters: &e.meters, idle: o.Idle, policyChanged: make(chan struct{}, 1),
-		clients: usage.NewTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
+		clients: usage.NewTable[clientLimits](int(o.UsageMemory/limit.ClientUsageBytes), int(o.PeakMemory)),
 		policy:  &policy.Policy{}, users: map[string]*tenantShares{},
 	}
 	e.shared.clients.OnEvict = leavePool
-	e.observer.limits = map[observedKey]*observedLimit{}
+	e.shared.clients.Peaks.HasQuota = e.hasQuota
+	e.observer.limits = map[peaks.TrialKey]*observedLimit{}
+	e.observer.trials.ByKey = map[peaks.TrialKey]peaks.Trial{}
 	e.series.max = o.MaxEntities
 	for k := range e.meters {
 		e.meters[k] = bucket.NewMeter(model.Kind(k), e.clock)
@@ -113,7 +116,8 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	var expiry sync.WaitGroup
 	defer expiry.Wait()
 	expiry.Go(func() { e.runExpiry(ctx) })
-	second := time.NewTicker(time.Second)
+	e.shared.sample(e.ticksOf(time.Now())) // the first second begins now
+	second := time.NewTimer(time.Second)   // a ticker would follow a late sample with an early one; see package peaks
 	defer second.Stop()
 	rebalance := time.NewTimer(rebalanceInterval)
 	defer rebalance.Stop()
@@ -124,9 +128,9 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			e.logDroppedOverrides()
 			return nil
 		case now := <-second.C:
-			at := e.ticksOf(now)
+			at := e.shared.sample(e.ticksOf(now))
+			second.Reset(time.Second - bucket.Age(at, e.ticksOf(time.Now())))
 			e.sample(at, n%bucket.ThrottleSampleSeconds == 0)
-			e.shared.sample(at)
 			e.sampleObserved(at)
 			sustained.sample(now)
 			e.sweep(at)

@@ -11,6 +11,8 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
+	"kaasd/internal/quota/report"
 )
 
 // newKafka returns an Enforcer with the kafka model and default windows.
@@ -104,3 +106,11 @@ func withMaxEntities(n int) Options {
 	o.MaxEntities = n
 	return o
 }
+
+// monthOf returns the peaks of some brokers.
+func monthOf(brokers ...*Enforcer) *peaks.Month {
+	snapshot := func(e *Enforcer) *peaks.Snapshot { return e.PeakSnapshot(peaks.Selection{All: true}) }
+	return &peaks.Month{Now: time.Now(), Snapshots: report.Each(brokers, snapshot)}
+}
+
+func summaryOf(e *Enforcer) peaks.Summary { return e.Summarize(monthOf(e)) }

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
 )
 
@@ -18,18 +18,16 @@ import (
 // observedLimits holds the token buckets of observed quotas. They are created when a client needs one.
 type observedLimits struct {
 	mu     sync.Mutex // also serializes changes of the buckets' limits
-	limits map[observedKey]*observedLimit
+	limits map[peaks.TrialKey]*observedLimit
+	trials peaks.Trials
 	series report.ExcessSeries
-}
-
-type observedKey struct {
-	owner kafka.Entity
-	kind  model.Kind
 }
 
 type observedLimit struct {
 	*sharedLimit
-	history report.ExcessHistory
+	history         report.ExcessHistory
+	quota           peaks.Trial // its value
+	allowed, excess int64       // what the trial has of its counters
 }
 
 // bindObserved returns the limit that counts a client's excess, or nil. The caller holds mu.
@@ -44,21 +42,18 @@ func (e *Enforcer) bindObserved(user, clientID string, k model.Kind) *sharedLimi
 	o := &e.observer
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key := observedKey{e.model.OwnerFor(q.entity, user, clientID), k}
+	key := peaks.TrialKey{Owner: e.model.OwnerFor(q.entity, user, clientID), Kind: k}
 	isFull := len(o.limits)+e.accounts.unconfigured() >= e.options.maxUnconfigured()
 	if o.limits[key] == nil && isFull && model.HasDefault(q.entity) {
-		key.owner = q.entity // the overflow bucket, as in ensureBucket
+		key.Owner = q.entity // the overflow bucket, as in ensureBucket
 	}
 	now := e.ticksOf(time.Now())
 	l, exists := o.limits[key]
 	if !exists {
-		l = &observedLimit{sharedLimit: newSharedLimit(e.meters[k], report.ScopeQuota, key.owner.String(), now)}
+		l = &observedLimit{sharedLimit: newSharedLimit(e.meters[k], report.ScopeQuota, key.Owner.String(), now)}
 		o.limits[key] = l
 	}
-	l.configure(q.limit, e.model.Rules[k].WithBurst(q.burst).Burst, true, now)
-	if !exists {
-		l.bucket.Backdate(time.Minute) // the request that creates it is charged at its arrival time
-	}
+	l.start(e.trialOf(q, k), now)
 	return l.sharedLimit
 }
 
@@ -79,14 +74,15 @@ func (e *Enforcer) sampleObserved(now int64) {
 	o := &e.observer
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	e.flushTrials(time.Now())
 	before, after := len(o.limits), e.options.Idle
 	isCrowded := before >= free*3/4
-	maps.DeleteFunc(o.limits, func(key observedKey, l *observedLimit) bool {
+	maps.DeleteFunc(o.limits, func(key peaks.TrialKey, l *observedLimit) bool {
 		l.traffic.Sample(now)
 		idle := l.bucket.Idle(now)
 		evict := idle >= after || isCrowded && idle >= time.Minute
 		if evict {
-			o.series.Drop(l.excess(key.kind))
+			o.series.Drop(l.excessOf(key.Kind))
 		}
 		return evict
 	})
@@ -95,7 +91,7 @@ func (e *Enforcer) sampleObserved(now int64) {
 	}
 }
 
-func (l *observedLimit) excess(k model.Kind) report.Excess {
+func (l *observedLimit) excessOf(k model.Kind) report.Excess {
 	return report.Excess{Name: l.name, Kind: k, Bytes: l.traffic.Excess(), History: &l.history}
 }
 
@@ -106,7 +102,7 @@ func (e *Enforcer) scrapeExcess(now time.Time) []report.Excess {
 	defer o.mu.Unlock()
 	return o.series.Scrape(e.options.MaxEntities, now, func(yield func(report.Excess) bool) {
 		for key, l := range o.limits {
-			if !yield(l.excess(key.kind)) {
+			if !yield(l.excessOf(key.Kind)) {
 				return
 			}
 		}
@@ -114,7 +110,7 @@ func (e *Enforcer) scrapeExcess(now time.Time) []report.Excess {
 }
 
 // rate returns the bytes per second that an observed quota counts.
-func (o *observedLimits) rate(key observedKey, c bucket.Clock, now int64) float64 {
+func (o *observedLimits) rate(key peaks.TrialKey, c bucket.Clock, now int64) float64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if l := o.limits[key]; l != nil {

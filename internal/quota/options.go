@@ -28,9 +28,11 @@ type Options struct {
 	// ClientMemory is the budget in bytes for accounts without their own quota.
 	// Beyond it, new clients share the bucket of the default that limits them.
 	ClientMemory int64
-	// UsageMemory is the budget in bytes for the usage of disconnected clients and
-	// for peak rates. Beyond it, the least busy clients are evicted.
-	UsageMemory int64
+	// UsageMemory is the budget in bytes for the usage of disconnected clients, and PeakMemory
+	// that for peak rates. Beyond them, the least busy clients are evicted.
+	UsageMemory, PeakMemory int64
+	// Clustered is set if other brokers serve the same clients.
+	Clustered bool
 }
 
 // DefaultOptions returns the defaults for a broker without a memory limit.
@@ -39,6 +41,7 @@ func DefaultOptions() Options {
 	return Options{
 		Idle: time.Hour, MaxEntities: 500, MaxPools: -1, KafkaNames: true,
 		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
+		PeakMemory: budgets.Peaks,
 	}
 }
 

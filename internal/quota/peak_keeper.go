@@ -7,11 +7,14 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/quota/peaks"
 )
 
 const (
-	// Peaks are saved after saveInterval, and one more for each bytesPerInterval that they take. A kill loses that much.
+	// Peaks are saved after saveInterval, and one more for each bytesPerInterval that they take. A kill
+	// loses that much. With the time that a save may take, it is at most five minutes.
 	saveInterval     = time.Minute
+	maxSaveIntervals = 4
 	bytesPerInterval = 256 << 10
 	// peakStoreTimeout is the most that a store which hangs can add to a start or a stop.
 	peakStoreTimeout = 2 * time.Second
@@ -32,9 +35,10 @@ type PeakKeeper struct {
 	store     PeakStore
 	clusterID string
 
-	loaded  bool   // until then, a save would replace peaks that are only out of reach
-	unsaved []byte // after a failure
-	failing bool   // that was logged
+	loaded          bool // until then, a save would replace peaks that are only out of reach
+	unsaved         bool // there is traffic that the store lacks
+	samples, trials int  // of the last snapshot
+	failing         bool // that was logged
 }
 
 // RestorePeaks loads the peaks in store. The result must Run to save them.
@@ -51,7 +55,7 @@ func (k *PeakKeeper) Run(ctx context.Context) error {
 		size, err = k.save(ctx)
 		return err
 	}
-	for ctxtime.Sleep(ctx, saveInterval*time.Duration(1+size/bytesPerInterval)) {
+	for ctxtime.Sleep(ctx, saveInterval*time.Duration(min(1+size/bytesPerInterval, maxSaveIntervals))) {
 		k.attempt(ctx, saveInterval, save)
 	}
 	k.attempt(context.WithoutCancel(ctx), peakStoreTimeout, save)
@@ -70,19 +74,28 @@ func (k *PeakKeeper) attempt(ctx context.Context, timeout time.Duration, step fu
 }
 
 func (k *PeakKeeper) load(ctx context.Context) error {
+	e := k.enforcer
 	data, err := k.store.Load(ctx)
 	k.loaded = err == nil
-	if data == nil || err != nil {
-		return err
+	var stored *peaks.Snapshot
+	if data != nil && err == nil {
+		var damage error
+		if stored, damage = peaks.Decode(data, k.clusterID); damage != nil {
+			e.log.Warn("ignoring the stored peak rates, so forecasts and suggestions begin anew", zap.Error(damage))
+		}
 	}
-	e := k.enforcer
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
-	now := time.Now()
-	if err := e.shared.clients.RestorePeaks(data, k.clusterID, now, e.ticksOf(now)); err != nil {
-		e.log.Warn("ignoring the stored peak rates, so kaasd quota suggest measures anew", zap.Error(err))
+	table, now := e.shared.clients.Peaks, time.Now()
+	table.SetTime(now, e.ticksOf(now))
+	if stored != nil {
+		table.Restore(stored)
+		e.restoreTrials(stored.Trials)
+		k.trials = len(stored.Trials.ByKey)
+	} else if data != nil || err != nil {
+		table.NoteLoss()
 	}
-	return nil
+	return err
 }
 
 func (k *PeakKeeper) save(ctx context.Context) (size int, err error) {
@@ -92,19 +105,16 @@ func (k *PeakKeeper) save(ctx context.Context) (size int, err error) {
 		}
 	}
 	e := k.enforcer
-	e.shared.mu.Lock()
-	now := time.Now()
-	data := e.shared.clients.EncodePeaks(k.clusterID, now, e.ticksOf(now))
-	e.shared.mu.Unlock()
-	if data == nil {
-		data = k.unsaved
-	}
-	if data == nil {
+	e.dropStaleTrials(time.Now())
+	s := e.PeakSnapshot(peaks.Selection{All: true})
+	// A reload can end a trial without any traffic.
+	k.unsaved = k.unsaved || s.Samples != k.samples || len(s.Trials.ByKey) != k.trials
+	k.samples, k.trials = s.Samples, len(s.Trials.ByKey)
+	if !k.unsaved {
 		return 0, nil
 	}
-	k.unsaved = nil
-	if err = k.store.Save(ctx, data); err != nil {
-		k.unsaved = data
-	}
+	data := s.Encode(k.clusterID)
+	err = k.store.Save(ctx, data)
+	k.unsaved = err != nil
 	return len(data), err
 }

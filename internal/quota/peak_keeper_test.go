@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/quota/usage"
 )
 
 type memoryPeakStore struct {
@@ -47,7 +47,7 @@ func (s *memoryPeakStore) fail(err error) {
 func (s *memoryPeakStore) users(t *testing.T) (names string) {
 	e := newEnforcer()
 	e.RestorePeaks(t.Context(), s, "cluster")
-	for _, name := range report.Each(e.Peaks(time.Now()).Users, func(p usage.Peak) string { return p.Name }) {
+	for _, name := range report.Each(summaryOf(e).Users, func(p peaks.Peak) string { return p.Name }) {
 		names += name
 	}
 	return names
@@ -104,9 +104,9 @@ func TestPeaksCountOverlappingMutesOnce(t *testing.T) {
 		}
 		for range 200 { // a reader must not change the sums
 			time.Sleep(300 * time.Millisecond)
-			e.Peaks(time.Now())
+			summaryOf(e)
 		}
-		p := e.Peaks(time.Now()).Users[0]
+		p := summaryOf(e).Users[0]
 		if math.Abs(p.ProduceLimited.ThrottledSeconds-30) > 0.01 || p.FetchLimited.ExcessBytes != 1000 {
 			t.Errorf("got %+v, want 30 s of throttled produce, and 1000 bytes of excess fetch", p)
 		}

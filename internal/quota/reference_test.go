@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/tenant"
 	"kaasd/test/soak"
@@ -161,7 +162,7 @@ func checkObserved(t *testing.T, e *Enforcer, ref *reference, handles map[[2]str
 		want, owner := ref.ifEnforced(id[0], id[1], kafka.ProducerByteRate)
 		if got := observedRate(c, model.Produce); got != want {
 			t.Errorf("%q observes %g, want %g", id, got, want)
-		} else if l := e.observer.limits[observedKey{owner, model.Produce}]; want > 0 && (l == nil || l.sharedLimit != c.observed[model.Produce].Load()) {
+		} else if l := e.observer.limits[peaks.TrialKey{Owner: owner, Kind: model.Produce}]; want > 0 && (l == nil || l.sharedLimit != c.observed[model.Produce].Load()) {
 			t.Errorf("%q does not use the observed bucket of %v", id, owner)
 		}
 	}

@@ -66,6 +66,7 @@ func (e *Enforcer) rebuildBase(next *baseQuotas) (changed, hidden int) {
 	// A file's burst can pass to an override of a stronger level.
 	e.refresh(differ, last.longestBurst > 0 || next.longestBurst > 0, now)
 	if last.observedCount > 0 || next.observedCount > 0 {
+		e.endChangedTrials(effects.before, now)
 		e.generation.Add(1)
 	}
 	effects.log()

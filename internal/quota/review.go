@@ -1,95 +1,150 @@
 package quota
 
 import (
-	"cmp"
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
 	"kaasd/internal/quota/usage"
 )
 
-// Review returns the quotas and the peaks of the logins, of all other users that have either, and of the client IDs
-// that have a quota. If only is not nil, it leaves out all but that user. It takes the locks for one entity at a time.
-func (e *Enforcer) Review(logins []string, peaks usage.Peaks, only *string) report.Review {
-	users, others := e.entitiesWithRates()
-	users = slices.Concat(users, logins, report.Each(peaks.Users, func(p usage.Peak) string { return p.Name }))
+// Review returns the quotas and the peaks of the logins, of all other users that have either, and of the other
+// entities with a quota on a byte rate. It takes the locks for one entity at a time.
+func (e *Enforcer) Review(month *peaks.Month, q report.ReviewQuery) (report.Review, error) {
+	e.mu.RLock()
+	v, err := e.present(), error(nil)
+	if q.Draft != nil {
+		v, err = e.drafted(month.Now, *q.Draft)
+	}
+	entities := v.entitiesWithRates()
+	e.mu.RUnlock()
+	if err != nil {
+		return report.Review{}, err
+	}
+	users := slices.Concat(entities.users, q.Logins, slices.DeleteFunc(month.Names(peaks.Users, ""), q.IsDeleted))
 	slices.Sort(users)
-	users = slices.Compact(users)
-	if only != nil {
-		users = slices.DeleteFunc(users, func(user string) bool { return user != *only })
-		others = slices.DeleteFunc(others, func(entity kafka.Entity) bool { return entity.User != kafka.Named(*only) })
-	}
-	r := report.Review{
-		Since: peaks.Since, MeasuredSeconds: peaks.MeasuredSeconds, Incomplete: peaks.Incomplete,
-		Entities: make([]report.Reviewed, 0, len(users)+len(others)),
-	}
-	for i, user := range users {
-		row := report.Reviewed{Entity: report.EntityName{User: &users[i]}, Pool: e.poolOf(user)}
-		r.Add(row, findPeak(peaks.Users, user), e.reviewedRate(kafka.UserEntity(user), model.Produce), e.reviewedRate(kafka.UserEntity(user), model.Fetch))
-	}
-	for _, entity := range others {
-		peak := findPeak(peaks.ClientIDs, entity.ClientID.Name)
-		if entity.ClientID.Prefix {
-			peak = peakOfPrefix(peaks, entity.ClientID.Name)
+	slices.SortFunc(entities.others, model.CompareEntities)
+
+	j := &judge{view: v, month: month}
+	rows := report.NewReviewRows(q, month)
+	for _, user := range slices.Compact(users) {
+		if entity := kafka.UserEntity(user); q.Matches(entity) {
+			rows.Add(j.review(entity, false))
 		}
-		row := report.Reviewed{Entity: report.NameOf(entity)}
-		r.Add(row, peak, e.reviewedRate(entity, model.Produce), e.reviewedRate(entity, model.Fetch))
 	}
-	r.Produce.Peak, r.Fetch.Peak = peaks.Total.Produce, peaks.Total.Fetch
+	for _, entity := range slices.Compact(entities.others) {
+		if q.Matches(entity) {
+			rows.Add(j.review(entity, false))
+		}
+	}
+	r := rows.Review()
+	if q.Limit > 0 {
+		for i, row := range r.Entities {
+			r.Entities[i] = j.review(row.Entity.Entity(), true)
+		}
+	}
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	r.Produce.BrokerTotal, r.Fetch.BrokerTotal = e.shared.totals[model.Produce].rate, e.shared.totals[model.Fetch].rate
-	return r
+	return r, nil
 }
 
-// entitiesWithRates returns the users with a quota on a byte rate, and the sorted entities that have one for a client
-// ID or a prefix.
-func (e *Enforcer) entitiesWithRates() (users []string, others []kafka.Entity) {
+// ratedEntities lists the entities with a quota on a byte rate, in no order and with repeats.
+type ratedEntities struct {
+	users  []string
+	others []kafka.Entity
+}
+
+func (v view) entitiesWithRates() (r ratedEntities) {
 	add := func(entity kafka.Entity) {
-		switch {
-		case entity.ClientID.Present && !entity.ClientID.Default:
-			others = append(others, entity)
-		case model.IsNamed(entity.User):
-			users = append(users, entity.User.Name)
+		if isUser(entity) {
+			r.users = append(r.users, entity.User.Name)
+		} else {
+			r.others = append(r.others, entity)
 		}
 	}
-	e.mu.RLock()
-	for _, a := range e.accounts.all {
-		if a.limits[model.Produce] > 0 || a.limits[model.Fetch] > 0 {
+	replacesFile := v.draft != nil && v.draft.hasAllUsers
+	for _, a := range v.enforcer.accounts.all {
+		isOnlyInFile := len(a.override) == 0 && v.base.isInCredentials(a.owner)
+		if (a.limits[model.Produce] > 0 || a.limits[model.Fetch] > 0) && !(replacesFile && isOnlyInFile) {
 			add(a.owner)
 		}
 	}
-	for entity := range e.base.policy.Observed {
+	for entity := range v.base.policy.Observed {
 		add(entity)
 	}
-	users = slices.AppendSeq(users, maps.Keys(e.base.userRates))
-	e.mu.RUnlock()
-	slices.SortFunc(others, model.CompareEntities)
-	return users, slices.Compact(others)
+	if replacesFile {
+		r.users = slices.AppendSeq(r.users, maps.Keys(v.draft.users))
+	} else {
+		r.users = slices.AppendSeq(r.users, maps.Keys(v.base.userRates))
+	}
+	return r
 }
 
-// reviewedRate returns the quotas of an entity's clients that have none of a stronger level.
-func (e *Enforcer) reviewedRate(entity kafka.Entity, k model.Kind) (rate report.ReviewedRate) {
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	l := e.present().limits(entity, &e.model.Keys[k])
-	if !isUser(entity) && !l.has(entity) {
-		return rate
+// review returns the row of an entity. For the web UI, it also has the charts and the sentences.
+func (j *judge) review(entity kafka.Entity, forUI bool) report.Reviewed {
+	row := report.Reviewed{Entity: report.NameOf(entity)}
+	traffic := j.month.Of(peaks.ClientIDs)
+	switch id := entity.ClientID; {
+	case isUser(entity):
+		traffic = j.month.Of(peaks.Users, entity.User.Name)
+		row.Pool = j.enforcer.poolOf(entity.User.Name)
+	case model.IsNamed(id):
+		traffic = j.month.Of(peaks.ClientIDs, j.candidates(entity, id)...)
 	}
-	reviewed := func(x value) report.ReviewedLimit {
-		limit := report.ReviewedLimit{Limit: x.limit, Source: x.source, BurstSeconds: x.burst.Seconds()}
-		if x.isSet() && x.entity != entity {
+	row.LastActiveAt = traffic.LastActiveAt()
+	row.Produce = j.reviewRate(entity, traffic, model.Produce, forUI)
+	row.Fetch = j.reviewRate(entity, traffic, model.Fetch, forUI)
+	return row
+}
+
+// reviewRate returns one direction of a row, or nil.
+func (j *judge) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.Kind, forUI bool) *report.ReviewedRate {
+	e := j.enforcer
+	e.mu.RLock()
+	l := j.limits(entity, &e.model.Keys[k])
+	expiry := e.expiryOf(&l)
+	e.mu.RUnlock()
+	peak := traffic.Peak(k)
+	if !isUser(entity) && !l.has(entity) || peak == 0 && !l.enforced.isSet() && !l.observed.isSet() {
+		return nil
+	}
+	rate := &report.ReviewedRate{Peak: peak, Limited: traffic.Limited(k)}
+	rate.ExcessBytes, rate.LastExcessAt = 0, time.Time{} // those of a name include pools, topic rules and earlier values
+	if forUI {
+		rate.Chart = j.month.NewChart(e.model.Rules[k].Burst)
+		rate.Chart.Include(traffic, k)
+	}
+	reviewed := func(x value) *report.ReviewedLimit {
+		if !x.isSet() {
+			return nil
+		}
+		limit := &report.ReviewedLimit{Limit: x.limit, Source: x.source, BurstSeconds: x.burst.Seconds()}
+		if x.entity != entity {
 			limit.Level = e.levelOf(x)
 		}
+		if !forUI {
+			limit.Forecast = j.forecast(entity, x, k, nil)
+			return limit
+		}
+		rate.Chart = j.month.NewChart(e.model.Rules[k].WithBurst(x.burst).Burst)
+		limit.Forecast = j.forecast(entity, x, k, rate.Chart)
+		limit.Forecast.Text = limit.Forecast.String()
 		return limit
 	}
-	rate.Enforced, rate.Observed = reviewed(l.enforced), reviewed(l.observed)
-	if expiry := e.expiryOf(&l); expiry != nil {
+	rate.Observed = reviewed(l.observed)
+	rate.Enforced = reviewed(l.enforced) // last, so that the chart is its own
+	if expiry != nil {
 		rate.Enforced.EndsAt, rate.Enforced.Then = expiry.At, expiry.Then
+	}
+	if rate.Observed != nil {
+		t := j.trial(entity, l.observed, k)
+		rate.Observed.TriedSince = j.month.Time(t.Since)
+		rate.ExcessBytes, rate.LastExcessAt = float64(t.Excess), j.month.Time(t.ExcessAt)
 	}
 	return rate
 }
@@ -101,29 +156,4 @@ func (e *Enforcer) poolOf(user string) string {
 		return p.Name
 	}
 	return ""
-}
-
-func comparePeakName(p usage.Peak, name string) int { return cmp.Compare(p.Name, name) }
-
-func findPeak(sorted []usage.Peak, name string) usage.Peak {
-	if i, found := slices.BinarySearchFunc(sorted, name, comparePeakName); found {
-		return sorted[i]
-	}
-	return usage.Peak{}
-}
-
-// peakOfPrefix sums the peaks of the applications with a prefix. Those of their client IDs would count a Deployment
-// once for each pod that it ever had, so they stand in only for a prefix that is longer than an application's name.
-func peakOfPrefix(peaks usage.Peaks, prefix string) usage.Peak {
-	for _, sorted := range [][]usage.Peak{peaks.Applications, peaks.ClientIDs} {
-		from, _ := slices.BinarySearchFunc(sorted, prefix, comparePeakName)
-		to := from
-		for to < len(sorted) && strings.HasPrefix(sorted[to].Name, prefix) {
-			to++
-		}
-		if to > from {
-			return report.SumPeaks(sorted[from:to])
-		}
-	}
-	return usage.Peak{}
 }

@@ -248,10 +248,11 @@ func (s *sharedState) limits(yield func(*sharedLimit) bool) {
 }
 
 // sample updates the rates, and evicts the clients and user tenants that are no longer
-// in use. It is called once per second.
-func (s *sharedState) sample(now int64) {
+// in use. It is called once per second, and returns the time of the sample.
+func (s *sharedState) sample(due int64) (now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now = max(due, s.clock.Ticks(time.Now()))
 	s.clients.Sample(s.idle, now)
 	for l := range s.limits {
 		l.traffic.Sample(now)
@@ -266,4 +267,5 @@ func (s *sharedState) sample(now int64) {
 			delete(s.users, user)
 		}
 	}
+	return now
 }

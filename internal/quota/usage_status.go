@@ -99,12 +99,3 @@ func (e *Enforcer) scrapeUsage() usage.Scrape {
 	s.LastDenied = e.denials.Scrape(e.options.MaxEntities, time.Now())
 	return s
 }
-
-// Peaks returns the peak rates of the users, client IDs and applications that had traffic.
-func (e *Enforcer) Peaks(now time.Time) usage.Peaks {
-	e.shared.mu.Lock()
-	defer e.shared.mu.Unlock()
-	peaks := e.shared.clients.Peaks(now, e.ticksOf(now))
-	peaks.BurstSeconds = e.model.Rules[model.Produce].Burst.Seconds()
-	return peaks
-}

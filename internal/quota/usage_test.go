@@ -42,7 +42,7 @@ func TestHeavyClientStaysVisibleAmongOneOffIDs(t *testing.T) {
 		ids = 1_000_000
 	}
 	o := withMaxEntities(5)
-	o.UsageMemory = capacity * limit.ClientUsageBytes
+	o.UsageMemory, o.PeakMemory = capacity*limit.ClientUsageBytes, capacity*3000
 	e, reg := newWithUsageMetrics(o)
 	for i := range ids {
 		produceOnce(e, "u", fmt.Sprint(i), 100)
@@ -56,7 +56,7 @@ func TestHeavyClientStaysVisibleAmongOneOffIDs(t *testing.T) {
 	if c := u.Clients[0]; c.ClientID != "heavy" || c.Produce.Bytes != half || u.Other.Produce.Bytes != half {
 		t.Errorf("got %+v, want %d bytes each for heavy and other", u, half)
 	}
-	if peaks := len(e.Peaks(time.Now()).ClientIDs); u.Summary.Clients > capacity || peaks > capacity+1 {
+	if peaks := len(summaryOf(e).ClientIDs); u.Summary.Clients > capacity || peaks > capacity+1 {
 		t.Errorf("%d clients and %d peaks, want about %d at most", u.Summary.Clients, peaks, capacity)
 	}
 	series, sum := scrape(t, reg), 0.0
@@ -127,17 +127,18 @@ func TestPeaksAreOneMinuteRatesOfAMonth(t *testing.T) {
 		}
 		check := func(when string, want float64) {
 			t.Helper()
-			if got := e.Peaks(time.Now()).Users[0].Produce; math.Abs(got/want-1) > 0.03 {
+			if got := summaryOf(e).Users[0].Produce; math.Abs(got/want-1) > 0.03 {
 				t.Errorf("%s: peak = %g, want %g", when, got, want)
 			}
 		}
-		run("a", 20, 1000)
-		check("in the first minute", 1000)
-		run("a", 100, 1000)
-		run("b", 30, 3000)
+		run("a", 60, 1000)
+		check("after a minute", 635)
+		run("a", 300, 1000)
+		run("b", 41, 3000)
 		check("after a short burst of another client ID", 2000)
+		run("b", 600, 0)
 		time.Sleep(31 * 24 * time.Hour)
-		run("a", 120, 500)
+		run("a", 360, 500)
 		check("after 31 days", 2000)
 		time.Sleep(24 * time.Hour)
 		check("after 32 days", 500)
@@ -156,7 +157,7 @@ func TestPeakIsMarkedIfItsMuteBeginsAfterASample(t *testing.T) {
 	throttle := c.Charge(model.Produce, 1000, time.Now())
 	e.shared.sample(e.ticksOf(time.Now()))
 	c.Mute(throttle).Done()
-	if got := e.Peaks(time.Now()).Users[0]; !got.Throttled {
+	if got := summaryOf(e).Users[0]; !got.Throttled {
 		t.Errorf("got %+v, want it marked as throttled", got)
 	}
 }

@@ -262,15 +262,12 @@ func TestThrottleOfREADME(t *testing.T) {
 // The README's second section goes on with the broker of the first, in a container or without one.
 func TestQuotaLifeOfREADME(t *testing.T) {
 	t.Parallel()
-	life := strings.ReplaceAll(harness.ShellBlock(t, "README.md", "kaasd quota suggest"), "--duration 12s", "--duration 3s")
+	life := strings.ReplaceAll(harness.ShellBlock(t, "README.md", "kaasd user add billing"), "--duration 12s", "--duration 3s")
 	if commands := strings.Count(life, "\n"); commands > 6 {
 		t.Errorf("got %d commands, want at most 6", commands)
 	}
-	// A reader does not type the next command before the broker has reloaded the file.
-	life = strings.Replace(life, "kaasd quota describe --usage ",
-		"until kaasd quota describe --usage | grep observe; do sleep 0.1; done ", 1)
 	produce := regexp.MustCompile(`kaasd perf produce .*`).FindString(life)
-	why := regexp.MustCompile("`(kaasd tenant describe .*?)`").FindStringSubmatch(readGuide(t, "README#Choose a quota, and try it first"))
+	why := regexp.MustCompile("`(kaasd tenant describe .*?)`").FindStringSubmatch(readGuide(t, "README#See whom a quota would have throttled"))
 	if why == nil {
 		t.Fatal("the README does not say how to ask why an application is slow")
 	}
@@ -284,8 +281,9 @@ func TestQuotaLifeOfREADME(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			runGuide(t, script, `added observed quotas for 1 user`, `user billing +produce +\d+ KiB/s +observe`,
-				`changed billing \(mode enforce\)`, `KiB/s -> 200 KiB/s +\(for 1h, until .*; then \d+ KiB/s\)`,
+			runGuide(t, script, `forecast: would have throttled on 1 of . days?.*; \S+ .iB/s would have fitted`,
+				`none -> 1 MiB/s\n +forecast: `, `user billing +produce +1 MiB/s +enforce +\S+ \S+ +(fits|close)`,
+				`1 MiB/s -> 200 KiB/s +\(for 1h, until .*; then 1 MiB/s, from the credentials file\)`,
 				`throttled \d+% by a produce quota of 200 KiB/s`)
 		})
 	}

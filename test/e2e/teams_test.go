@@ -201,7 +201,7 @@ func (s *teams) limitNoisyApplication() {
 	advice := describe(`to limit it: kaasd (quota set --user shop\.app --client-id-prefix checkout-) produce=512KiB`)
 	// The advised rate would take ten seconds to use up its burst.
 	s.kaasd("shop", advice[1]+" produce=50KiB")
-	describe(`checkout-\* +shop\.app +2 .* by a produce quota of 50\.0 KiB/s`)
+	describe(`checkout-\* +shop\.app +2 .* by a produce quota of 50 KiB/s`)
 }
 
 // checkKeysOfBank tries what restricted and protected forbid, and then lifts the protection.

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,14 +10,14 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/quota/usage"
 )
 
 func expectPeaks(t *testing.T, when string, b *brokertest.Broker, users ...string) {
 	t.Helper()
-	peaks := getJSON[admin.Peaks](t, b, "/v1/usage/peaks?brokers=all")
-	if got := report.Each(peaks.Users, func(p usage.Peak) string { return p.Name }); !slices.Equal(got, users) {
+	all := getJSON[admin.Peaks](t, b, "/v1/usage/peaks?brokers=all")
+	if got := report.Each(all.Users, func(p peaks.Peak) string { return p.Name }); !slices.Equal(got, users) {
 		t.Errorf("%s: got peaks of %q, want %q", when, got, users)
 	}
 }
@@ -55,4 +56,18 @@ func TestPeaksOfAClusterOutlastItsDataDirectories(t *testing.T) {
 	c.Stop(2)
 	c.Start(1)
 	expectPeaks(t, "after a restart", c.Start(2), "ANONYMOUS")
+}
+
+func TestForecastCountsTheBrokersThatHaveLeft(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1)
+	produceN(t, namedClient(t, c.Broker(1), "app"), "t", 1, 100_000)
+	c.Stop(1)
+	successor := c.Start(2)
+	for rate, want := range map[string]string{"1000": peaks.Throttles, "1000000": peaks.Fits} {
+		got := getJSON[admin.Forecast](t, successor, "/v1/quotas/forecast?quota=produce&entity="+url.QueryEscape(`{"user":"ANONYMOUS"}`)+"&rate="+rate)
+		if got.Forecast.Verdict != want {
+			t.Errorf("%s B/s: got %v, want %s", rate, got.Forecast, want)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/credstore"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
 )
 
@@ -44,10 +45,11 @@ func EffectLines(e report.Effect, named []string, source string, remarks map[str
 				line.Remark("from " + origin(e, *after))
 			}
 			line.Remark(describeBurst(after), remarks[key.Name], describeEnd(e, key, q.After.Expiry))
+			line.Forecast = q.Forecast
 			lines = append(lines, line)
 		}
 		if is, was := q.After.Observed, q.Before.Observed; is != nil && (isNamed && isObserved || !sameLimit(was, is)) {
-			line := ChangeLine{Key: key.Name, New: &is.Limit}
+			line := ChangeLine{Key: key.Name, New: &is.Limit, Forecast: q.ObservedForecast}
 			if was != nil {
 				line.Old = &was.Limit
 			}
@@ -150,6 +152,7 @@ func EffectNotes(e report.Effect, named []string, source string) (notes []string
 type ChangeLine struct {
 	Key      string
 	Old, New *float64
+	Forecast *peaks.Forecast // of New; may be nil
 	remarks  []string
 }
 
@@ -158,7 +161,7 @@ func (l *ChangeLine) Remark(texts ...string) {
 	l.remarks = append(l.remarks, slices.DeleteFunc(texts, func(text string) bool { return text == "" })...)
 }
 
-// PrintChanges prints one line "old -> new" for each change.
+// PrintChanges prints one line "old -> new" for each change, and its forecast.
 func PrintChanges(w io.Writer, lines []ChangeLine, dryRun bool) {
 	width := 0
 	for _, l := range lines {
@@ -175,7 +178,16 @@ func PrintChanges(w io.Writer, lines []ChangeLine, dryRun bool) {
 		}
 		rows = append(rows, []string{l.Key, text})
 	}
-	output.Table(w, "  ", rows)
+	var table strings.Builder
+	output.Table(&table, "  ", rows)
+	i := 0
+	for row := range strings.Lines(table.String()) {
+		io.WriteString(w, row)
+		if f := lines[i].Forecast; f != nil {
+			fmt.Fprintf(w, "  forecast: %s\n", output.Printable(f.String()))
+		}
+		i++
+	}
 }
 
 // DraftOf returns the quotas of an entry of the credentials file, which may be nil.

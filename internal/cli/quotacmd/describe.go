@@ -20,6 +20,7 @@ type quotaDescribe struct {
 	target    quotaOptions
 	allLevels bool
 	usage     bool
+	file      string
 
 	first     *brokerQuotas // of the first selected broker
 	differing []int32       // the brokers that list other quotas
@@ -34,7 +35,8 @@ func newQuotaDescribe(a *app.App) *cobra.Command {
 	d := &quotaDescribe{App: a}
 	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: app.NoArgs, RunE: d.run}
 	c.Long = "List the enforced quotas, or those of one entity. --usage also has the observed\nones.\n\n" + usageHelp
-	c.Flags().BoolVar(&d.usage, "usage", false, "show each login's quotas beside its peak rates, throttled time and excess")
+	c.Flags().BoolVar(&d.usage, "usage", false, "show each login's quotas beside its peak rates, forecasts, throttled time and excess")
+	c.Flags().StringVar(&d.file, "file", "", "with --usage, judge the quotas of this credentials file in place of the loaded ones")
 	addQuotaFlags(c, &d.target)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials or policy file) and override (API) values; uses kaasd's HTTP endpoint")
@@ -45,6 +47,9 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	entity, err := entityFromFlags(c)
 	if err != nil {
 		return err
+	}
+	if c.Flag("file").Changed && (!d.usage || d.file == "") {
+		return exit.Usagef("--file needs --usage, and the name of a credentials file")
 	}
 	if d.usage {
 		return d.describeUsage(c, entity)

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,8 +19,10 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/credstore"
 	"kaasd/internal/input/bytesize"
 	"kaasd/internal/input/duration"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
 )
@@ -28,12 +32,19 @@ what the brokers have measured in up to 31 days. That uses the HTTP endpoint,
 and needs no Kafka login. --user selects one login.
 
   LIMIT      its quota; a quota for one of its client IDs has another row
-  PEAK       its highest one-minute rate
+  PEAK       its highest rate, as a moving average of 60 s
+  FORECAST   what LIMIT would have done: it fits, throttles, or is close, so
+             that only observing it can tell; with a rate that fits instead
   THROTTLED  how long any limit has throttled it, and how long ago that ended
-  EXCESS     the bytes that any limit in observe mode would have delayed
+  EXCESS     the bytes that an observed LIMIT would have delayed, and for how
+             long it was tried; a change of its rate or burst starts anew
   ACTIVE     when it last produced or fetched
 
+With --file, the quotas of that credentials file take the place of the loaded
+ones, as for a pull request. The broker gets no password, and changes nothing.
+
 The row of a client ID or a prefix has the traffic of all users under that name.
+That of a default has the worst forecast among the names that it binds.
 
 The last table sums the enforced limits, and those that would apply if you
 enforced the observed ones. Compare them with the peak of all clients together,
@@ -57,14 +68,21 @@ func (d *quotaDescribe) describeUsage(c *cobra.Command, entity clientquota.Entit
 		return err
 	}
 	var r admin.Review
-	if _, err := h.GetJSON(c.Context(), "/v1/quotas/review?"+query.Encode(), &r); err != nil {
+	if d.file == "" {
+		_, err = h.GetJSON(c.Context(), "/v1/quotas/review?"+query.Encode(), &r)
+	} else if draft, readErr := draftOfFile(d.file); readErr != nil {
+		err = readErr
+	} else {
+		err = h.PostJSON(c.Context(), "/v1/quotas/review-draft?"+query.Encode(), draft, &r)
+	}
+	if err != nil {
 		return err
 	}
 	if len(entity) > 0 && len(r.Entities) == 0 {
 		return exit.Errorf(exit.Rejected, "%s has no login, no quota and no traffic", entity)
 	}
 	d.Note("%s", measuredSince(r.Since, r.MeasuredSeconds))
-	noteCoverage(d.App, r.Incomplete, r.Brokers)
+	noteCoverage(d.App, r.IncompleteTables, r.Brokers)
 	var status admin.Status
 	if _, err := h.GetJSON(c.Context(), "/v1/status", &status); err == nil {
 		warnAll(d.App, status.StaleQuotaFiles())
@@ -79,6 +97,25 @@ func (d *quotaDescribe) describeUsage(c *cobra.Command, entity clientquota.Entit
 		output.Table(out, "", totalRows(r.Review))
 	}
 	return out.Flush()
+}
+
+// draftOfFile returns the users and quotas of a credentials file.
+func draftOfFile(path string) (report.Draft, error) {
+	data, err := credstore.Read(path)
+	if err != nil {
+		return report.Draft{}, exit.Wrap(exit.Input, err)
+	}
+	file, _, err := credstore.Parse(data)
+	if finding, isInvalid := errors.AsType[credstore.Finding](err); isInvalid {
+		return report.Draft{}, exit.Errorf(exit.Input, "%s", finding.In(path))
+	} else if err != nil {
+		return report.Draft{}, exit.Errorf(exit.Input, "%s: %w", path, err)
+	}
+	d := report.Draft{Users: make(map[string]report.DraftUser, len(file.Users)), AllUsers: true}
+	for name, u := range file.Users {
+		d.Users[name] = app.DraftOf(u)
+	}
+	return d, nil
 }
 
 // usageEndpoint asks a broker for its endpoint only if that broker is all that was named.
@@ -106,13 +143,14 @@ func measuredSince(since time.Time, seconds float64) string {
 }
 
 // noteCoverage says what the peaks lack.
-func noteCoverage(a *app.App, incomplete bool, brokers *admin.Coverage) {
+func noteCoverage(a *app.App, incomplete []string, brokers *admin.Coverage) {
 	if brokers != nil {
 		a.Note("note: measured on brokers %v", brokers.Included)
 		warnAll(a, brokers.Warnings())
 	}
-	if incomplete {
-		a.Note("warning: the broker has dropped the lowest peaks to save memory, so some active users look idle")
+	if len(incomplete) > 0 {
+		a.Note("warning: the broker has dropped some of its %s to save memory, so they look idle (raise memory.limit)",
+			strings.ReplaceAll(strings.Join(incomplete, " and "), "_", " "))
 	}
 }
 
@@ -126,56 +164,80 @@ func usageRows(r admin.Review) [][]string {
 		}
 		rows = append(rows, cells)
 	}
-	add("POOL", "ENTITY", "QUOTA", "LIMIT", "MODE", "PEAK", "THROTTLED", "EXCESS", "ACTIVE")
+	add("POOL", "ENTITY", "QUOTA", "LIMIT", "MODE", "PEAK", "FORECAST", "THROTTLED", "EXCESS", "ACTIVE")
 	for _, e := range r.Entities {
 		name, pool, active := e.Entity.Entity().String(), cmp.Or(e.Pool, "-"), "-"
 		if !e.LastActiveAt.IsZero() {
 			active = ago(e.LastActiveAt)
 		}
 		if e.Produce == nil && e.Fetch == nil {
-			add(pool, name, "-", "none", "-", "-", "-", "-", active)
+			add(pool, name, "-", "none", "-", "-", "-", "-", "-", active)
 		}
 		for i, rate := range []*report.ReviewedRate{e.Produce, e.Fetch} {
 			if rate == nil {
 				continue
 			}
 			quota := []string{clientquota.Produce.Short, clientquota.Fetch.Short}[i]
-			peak, throttled, excess := rateCell(rate.Peak), "-", "-"
+			peak, throttled := rateCell(rate.Peak), "-"
 			if rate.ThrottledSeconds > 0 {
 				seconds := time.Duration(max(rate.ThrottledSeconds, 1)) * time.Second
 				throttled = duration.Approx(seconds) + ", " + ago(rate.LastThrottledAt)
 			}
-			if rate.ExcessBytes > 0 {
-				excess = bytesize.Approx(rate.ExcessBytes) + ", " + ago(rate.LastExcessAt)
+			if l := rate.Enforced; l != nil {
+				add(pool, name, quota, limitCell(quota, l, r.AsOf), policy.ModeEnforce, peak, forecastCell(l.Forecast), throttled, "-", active)
+				throttled = "-"
 			}
-			enforced, observed := limitCell(quota, rate.Enforced), limitCell(quota, rate.Observed)
-			if end := rate.Enforced.EndsAt; !end.IsZero() {
-				enforced += ", ends in " + duration.Approx(max(end.Sub(r.AsOf), 0))
+			if l := rate.Observed; l != nil {
+				add(pool, name, quota, limitCell(quota, l, r.AsOf), policy.ModeObserve, peak, forecastCell(l.Forecast), throttled,
+					excessCell(rate, r.AsOf), active)
 			}
-			switch {
-			case rate.Enforced.Limit > 0 && rate.Observed.Limit > 0:
-				add(pool, name, quota, enforced, policy.ModeEnforce, peak, throttled, "-", active)
-				add(pool, name, quota, observed, policy.ModeObserve, peak, "-", excess, active)
-			case rate.Observed.Limit > 0:
-				add(pool, name, quota, observed, policy.ModeObserve, peak, throttled, excess, active)
-			case rate.Enforced.Limit > 0:
-				add(pool, name, quota, enforced, policy.ModeEnforce, peak, throttled, excess, active)
-			default:
-				add(pool, name, quota, "none", "-", peak, throttled, excess, active)
+			if rate.Enforced == nil && rate.Observed == nil {
+				add(pool, name, quota, "none", "-", peak, "-", throttled, "-", active)
 			}
 		}
 	}
 	return rows
 }
 
-func limitCell(quota string, l report.ReviewedLimit) string {
-	switch {
-	case l.Limit == 0:
-		return ""
-	case l.Level == "":
-		return clientquota.Format(quota, l.Limit)
+func limitCell(quota string, l *report.ReviewedLimit, now time.Time) string {
+	text := clientquota.Format(quota, l.Limit)
+	if l.Level != "" {
+		text += " (" + l.Level + ")"
 	}
-	return clientquota.Format(quota, l.Limit) + " (" + l.Level + ")"
+	if l.EndsAt.IsZero() {
+		return text
+	}
+	then := "none"
+	if l.Then != nil {
+		then = clientquota.Format(quota, l.Then.Limit)
+	}
+	return text + ", ends in " + duration.Approx(max(l.EndsAt.Sub(now), 0)) + ", then " + then
+}
+
+func forecastCell(f *peaks.Forecast) string {
+	text := f.Verdict
+	switch f.Verdict {
+	case peaks.Fits:
+		return text + " (" + duration.Approx(time.Duration(f.MeasuredSeconds)*time.Second) + " measured)"
+	case peaks.Throttles:
+		text += fmt.Sprintf(" %d/%d days", f.Days, f.MeasuredDays)
+	}
+	if f.FitsFrom > 0 {
+		text += ", " + clientquota.Produce.Format(f.FitsFrom) + " fits"
+	}
+	return text
+}
+
+func excessCell(rate *report.ReviewedRate, now time.Time) string {
+	since := func(at time.Time) string { return duration.Approx(max(now.Sub(at), 0)) }
+	switch start := rate.Observed.TriedSince; {
+	case start.IsZero():
+		return "untried"
+	case rate.ExcessBytes == 0:
+		return "none in " + since(start)
+	default:
+		return bytesize.Approx(rate.ExcessBytes) + " in " + since(start) + ", " + since(rate.LastExcessAt) + " ago"
+	}
 }
 
 func rateCell(rate float64) string {

@@ -1,14 +1,17 @@
 package quotacmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/report"
 )
 
@@ -79,4 +82,38 @@ func ownValues(e report.Effect) clientquota.Values {
 		}
 	}
 	return values
+}
+
+// withoutForecasts returns a copy of e, which may be nil.
+func withoutForecasts(e *report.Effect) *report.Effect {
+	if e == nil {
+		return nil
+	}
+	bare := *e
+	bare.Quotas = report.Each(e.Quotas, func(q report.QuotaEffect) report.QuotaEffect {
+		return report.QuotaEffect{Before: q.Before, After: q.After}
+	})
+	return &bare
+}
+
+// summarizeForecasts counts the verdicts of the byte rates that the alterations set, and names some that throttle.
+// It returns "" if there are none.
+func summarizeForecasts(alterations []clientquota.Alteration, effects map[string]*report.Effect) string {
+	byVerdict := map[string][]string{}
+	for _, alt := range alterations {
+		for _, q := range cmp.Or(effects[alt.Entity.ID()], &report.Effect{}).Quotas {
+			if key, _ := clientquota.Lookup(q.After.Quota); q.Forecast != nil && slices.Contains(alt.SetKeys(), key.Name) {
+				byVerdict[q.Forecast.Verdict] = append(byVerdict[q.Forecast.Verdict], key.Short+" of "+alt.Entity.String())
+			}
+		}
+	}
+	if len(byVerdict) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d would have throttled", len(byVerdict[peaks.Throttles]))
+	if names := byVerdict[peaks.Throttles]; len(names) > 0 {
+		text += " (" + output.Some(names) + ")"
+	}
+	return text + fmt.Sprintf(", %d close, %d would have fitted, %d unknown",
+		len(byVerdict[peaks.Close]), len(byVerdict[peaks.Fits]), len(byVerdict[peaks.Unknown]))
 }

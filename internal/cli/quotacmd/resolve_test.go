@@ -16,9 +16,9 @@ func TestPrintResolution(t *testing.T) {
 	alice, address := "alice", "::1"
 	r := admin.Resolution{User: &alice, IP: &address, Quotas: []report.Resolution{
 		{Quota: "produce", Limit: limit(10 << 20), Level: "user", Source: "override", SharedBy: "all clients of alice", Enforced: true, Hidden: []report.Value{
-			{Limit: 1 << 20, Level: "user", Source: "base"}, {Limit: 5 << 20, Level: "user-default", Source: "override"}}},
+			{Limit: 1 << 20, Level: "user", Source: "base", HiddenBy: report.ByOverride}, {Limit: 5 << 20, Level: "user-default", Source: "override", HiddenBy: "user"}}},
 		{Quota: "fetch", Limit: limit(1000), Level: "user+client-id", Source: "override", SharedBy: "nobody else", Enforced: true, Hidden: []report.Value{
-			{Limit: 3, Level: "user", Source: "override"}, {Limit: 2, Level: "user", Source: "base"}}},
+			{Limit: 3, Level: "user", Source: "override", HiddenBy: "user+client-id"}, {Limit: 2, Level: "user", Source: "base", HiddenBy: report.ByOverride}}},
 		{Quota: "request", Limit: limit(50), Level: "user", Source: "base", SharedBy: "all clients of alice"},
 		{Quota: "mutation", Level: "none", Enforced: true},
 		{Quota: "connection", Limit: limit(20), Level: "ip-default", Source: "override", SharedBy: "all connections from ::1", Enforced: true},

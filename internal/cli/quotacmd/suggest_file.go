@@ -12,9 +12,9 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/report"
-	"kaasd/internal/quota/usage"
 )
 
 // fileSuggestion is the result of quota suggest --file.
@@ -24,6 +24,7 @@ type fileSuggestion struct {
 
 	// The users that were skipped.
 	HaveQuotas []string `json:"have_quotas"`
+	Bound      []string `json:"bound"` // by an enforced quota from elsewhere
 	NotInFile  []string `json:"not_in_file"`
 	NoTraffic  []string `json:"no_traffic"`
 }
@@ -32,13 +33,13 @@ type addedQuota struct {
 	User    string  `json:"user"`
 	Produce float64 `json:"produce,omitempty"`
 	Fetch   float64 `json:"fetch,omitempty"`
-	peak    usage.Peak
+	peak    peaks.Peak
 }
 
 // suggestIntoFile gives observed quotas to the entries of a credentials file that have no quota.
-func suggestIntoFile(a *app.App, peaks []usage.Peak, o suggestOptions) error {
-	s := fileSuggestion{File: o.file, Added: []addedQuota{}, HaveQuotas: []string{}, NotInFile: []string{}}
-	err := app.EditCredentials(o.file, false, func(d *credstore.Document) error { return s.apply(d, peaks, o.headroom) })
+func suggestIntoFile(a *app.App, measured []peaks.Peak, o suggestOptions) error {
+	s := fileSuggestion{File: o.file, Added: []addedQuota{}, HaveQuotas: []string{}, Bound: []string{}, NotInFile: []string{}}
+	err := app.EditCredentials(o.file, false, func(d *credstore.Document) error { return s.apply(d, measured, o.headroom) })
 	if err != nil {
 		return err
 	}
@@ -53,9 +54,9 @@ func suggestIntoFile(a *app.App, peaks []usage.Peak, o suggestOptions) error {
 	return err
 }
 
-func (s *fileSuggestion) apply(d *credstore.Document, peaks []usage.Peak, headroom float64) error {
+func (s *fileSuggestion) apply(d *credstore.Document, measured []peaks.Peak, headroom float64) error {
 	hasQuotas := d.UsersWithQuotas()
-	for _, p := range peaks {
+	for _, p := range measured {
 		has, inFile := hasQuotas[p.Name]
 		delete(hasQuotas, p.Name)
 		switch {
@@ -63,8 +64,10 @@ func (s *fileSuggestion) apply(d *credstore.Document, peaks []usage.Peak, headro
 			s.NotInFile = append(s.NotInFile, p.Name)
 		case has:
 			s.HaveQuotas = append(s.HaveQuotas, p.Name)
+		case p.HasOwnQuota:
+			s.Bound = append(s.Bound, p.Name)
 		default:
-			q := addedQuota{p.Name, roundRate(p.Produce * headroom), roundRate(p.Fetch * headroom), p}
+			q := addedQuota{p.Name, roundRate(p.ProduceDemand.Rate * headroom), roundRate(p.FetchDemand.Rate * headroom), p}
 			rates := map[string]float64{kafka.ProducerByteRate: q.Produce, kafka.ConsumerByteRate: q.Fetch}
 			if err := d.Set(p.Name, credstore.Change{Quotas: rates, Observe: new(true), Burst: new(time.Minute)}); err != nil {
 				return err
@@ -90,15 +93,19 @@ func (s *fileSuggestion) printAdded(a *app.App) error {
 		return nil
 	}
 	a.PrintLine("added observed quotas for %s to %s", output.Count(len(s.Added), "user", "users"), s.File)
-	cell := func(limit, peak float64) string {
+	cell := func(limit float64, demand peaks.Demand) string {
 		if limit == 0 {
 			return "-"
 		}
-		return clientquota.Produce.Format(limit) + " (peak " + rateCell(peak) + ")"
+		text := clientquota.Produce.Format(limit) + " (peak " + rateCell(demand.Rate)
+		if demand.Enforced > 0 {
+			text += "; the default of " + clientquota.Produce.Format(demand.Enforced) + " still applies"
+		}
+		return text + ")"
 	}
 	rows := [][]string{{"USER", "PRODUCE", "FETCH", "BURST", "MODE"}}
 	for _, q := range s.Added {
-		rows = append(rows, []string{q.User, cell(q.Produce, q.peak.Produce), cell(q.Fetch, q.peak.Fetch), suggestedBurst, policy.ModeObserve})
+		rows = append(rows, []string{q.User, cell(q.Produce, q.peak.ProduceDemand), cell(q.Fetch, q.peak.FetchDemand), suggestedBurst, policy.ModeObserve})
 	}
 	out := bufio.NewWriter(a.Out)
 	output.Table(out, "", rows)
@@ -111,13 +118,14 @@ func (s *fileSuggestion) printNotes(a *app.App) {
 			a.Note("note: %s: %s", what, output.Some(report.Each(users, strconv.Quote)))
 		}
 	}
-	var throttled []string
+	var notes demandNotes
 	for _, q := range s.Added {
-		if q.peak.Throttled {
-			throttled = append(throttled, q.User)
-		}
+		notes.add(q.peak)
 	}
-	note("throttled while measured, so the peak may not show the real demand", throttled)
+	for _, line := range notes.lines() {
+		a.Note("note: %s", line)
+	}
+	note(skippedBound, s.Bound)
 	note("skipped, with a quota already (to change one, run kaasd user set NAME produce=RATE)", s.HaveQuotas)
 	note("skipped, without traffic", s.NoTraffic)
 	note("skipped, without an entry in the file (without --file, they get quotas for the policy file)", s.NotInFile)

@@ -15,8 +15,8 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 	"kaasd/internal/quota/policy"
-	"kaasd/internal/quota/usage"
 )
 
 func TestSuggestedPolicyAllowsTheMeasuredTraffic(t *testing.T) {
@@ -36,10 +36,10 @@ func TestSuggestedPolicyAllowsTheMeasuredTraffic(t *testing.T) {
 					time.Sleep(20 * time.Second)
 				}
 			}
-			flushEvery20Seconds(4)
+			flushEvery20Seconds(18)
 
 			var text bytes.Buffer
-			newSuggestion(e.Peaks(time.Now()), suggestOptions{headroom: 1.5}).writeYAML(&text)
+			newSuggestion(summaryOf(e), suggestOptions{headroom: 1.5}).writeYAML(&text)
 			p, err := policy.Parse("suggested", []byte(strings.ReplaceAll(text.String(), "burst: "+suggestedBurst, "burst: "+burst)), nil)
 			if err != nil {
 				t.Fatal(err)
@@ -61,8 +61,8 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 		interval time.Duration
 		want     float64
 	}{
-		{"user", 1_500_000, time.Minute, 37 << 10},
-		{"kafka", 1_500_000, time.Minute, 37 << 10},
+		{"user", 1_500_000, time.Minute, 58 << 10},
+		{"kafka", 1_500_000, time.Minute, 58 << 10},
 		{"user", 100_000, time.Second, 147 << 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -74,7 +74,7 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 			defer client.Close()
 			throttled := false
 			send := func() {
-				for range 3 * time.Minute / c.interval {
+				for range 10 * time.Minute / c.interval {
 					throttled = client.Charge(model.Produce, c.bytes, time.Now()).Muted() || throttled
 					time.Sleep(c.interval)
 				}
@@ -83,7 +83,7 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 			send()
 
 			var text bytes.Buffer
-			newSuggestion(e.Peaks(time.Now()), suggestOptions{headroom: 1.5}).writeYAML(&text)
+			newSuggestion(summaryOf(e), suggestOptions{headroom: 1.5}).writeYAML(&text)
 			p, err := policy.Parse("suggested", bytes.ReplaceAll(text.Bytes(), []byte("observe"), []byte("enforce")), cfg.Rules().CheckQuota)
 			if err != nil {
 				t.Fatalf("%v in:\n%s", err, &text)
@@ -98,15 +98,19 @@ func TestSuggestedQuotaOfAUserThrottlesNothing(t *testing.T) {
 }
 
 func TestSuggestedPoolsGoFromNarrowToWide(t *testing.T) {
-	var peaks usage.Peaks
+	var all peaks.Summary
 	for _, name := range []string{"*", "*-reader", "shop", "shop-*", "shop-eu-*"} {
-		peaks.Applications = append(peaks.Applications, usage.Peak{Name: name, Produce: 1})
+		all.Applications = append(all.Applications, peaks.Peak{Name: name, ProduceDemand: peaks.Demand{Rate: 1}})
 	}
 	var got []string
-	for _, p := range newSuggestion(peaks, suggestOptions{headroom: 1}).Pools {
+	for _, p := range newSuggestion(all, suggestOptions{headroom: 1}).Pools {
 		got = append(got, p.Name+" "+p.ClientIDs[0])
 	}
 	if diff := cmp.Diff([]string{"shop shop", "shop-eu shop-eu-*", "shop-* shop-*"}, got); diff != "" {
 		t.Error(diff)
 	}
+}
+
+func summaryOf(e *quota.Enforcer) peaks.Summary {
+	return e.Summarize(&peaks.Month{Now: time.Now(), Snapshots: []*peaks.Snapshot{e.PeakSnapshot(peaks.Selection{All: true})}})
 }

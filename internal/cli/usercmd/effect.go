@@ -1,11 +1,13 @@
 package usercmd
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
@@ -35,15 +37,14 @@ func checkMode(old *credstore.User, change credstore.Change) error {
 }
 
 // noteEffect says what a change of a user's entry does to its clients, if the broker of the file tells.
-// The broker need not have loaded either version. h and old may be nil.
-func (u *userEdit) noteEffect(ctx context.Context, h *client.HTTP, path, name string, old *credstore.User, change credstore.Change) {
-	a, next := u.App, fileUser(path, name)
-	if next == nil {
+// The broker need not have loaded either version. before is the file as it was, or nil.
+func (u *userEdit) noteEffect(ctx context.Context, path, name string, before *credstore.Snapshot, change credstore.Change) {
+	a, after := u.App, readSnapshot(path)
+	if after == nil || after.Users[name] == nil {
 		return
 	}
-	if h == nil {
-		h, _ = brokerOfFile(a, &u.target, path) // no broker may be using the file
-	}
+	before = cmp.Or(before, &credstore.Snapshot{})
+	old, next := before.Users[name], after.Users[name]
 	named := slices.Collect(maps.Keys(change.Quotas))
 	changesRate := change.Quotas[kafka.ProducerByteRate] > 0 || change.Quotas[kafka.ConsumerByteRate] > 0
 	for _, key := range []string{kafka.ProducerByteRate, kafka.ConsumerByteRate} {
@@ -54,11 +55,12 @@ func (u *userEdit) noteEffect(ctx context.Context, h *client.HTTP, path, name st
 
 	ctx, cancel := context.WithTimeout(ctx, app.BrokerUsersTimeout)
 	defer cancel()
+	h := u.brokerWith(ctx, path, before.SHA256, after.SHA256)
 	with := func(u *credstore.User) []report.Effect {
 		return app.AskForEffects(ctx, h, report.Draft{Users: map[string]report.DraftUser{next.Username: app.DraftOf(u)}})
 	}
-	if before, after := with(old), with(next); len(before) == 1 && len(after) == 1 {
-		effect := after[0].Since(before[0])
+	if was, is := with(old), with(next); len(was) == 1 && len(is) == 1 {
+		effect := is[0].Since(was[0])
 		app.PrintChanges(a.Err, app.EffectLines(effect, named, app.SourceBase, nil), false)
 		for _, note := range app.EffectNotes(effect, named, app.SourceBase) {
 			a.Note("%s", note)
@@ -72,4 +74,22 @@ func (u *userEdit) noteEffect(ctx context.Context, h *client.HTTP, path, name st
 	if change.Observe != nil && !isObserved && next.Rates != nil && next.Rates.Burst > time.Second {
 		a.Note("note: %s may first use up a burst of %s of its rate, so throttling can begin later", next.Username, duration.Format(next.Rates.Burst))
 	}
+}
+
+// brokerWith returns the broker of a file, or nil. If no flag or setting names one, the local broker counts if it
+// has loaded one of the given versions.
+func (u *userEdit) brokerWith(ctx context.Context, path string, hashes ...string) *client.HTTP {
+	if h, err := brokerOfFile(u.App, &u.target, path); err == nil {
+		return h
+	}
+	h, err := u.HTTPClient(u.target.http)
+	if err != nil {
+		return nil
+	}
+	var status admin.Status
+	_, err = h.GetJSON(ctx, "/v1/status", &status)
+	if loaded := status.Credentials.SHA256; err != nil || loaded == "" || !slices.Contains(hashes, loaded) {
+		return nil
+	}
+	return h
 }

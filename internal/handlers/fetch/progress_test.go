@@ -175,10 +175,10 @@ func (r *progressRun) setLimits() {
 		r.Set(Entry("user", kafka.RequestPercentage, r.requests.quota*progressPercent))
 	}
 	if r.limits.allTopics > 0 {
-		p.Topics = append(p.Topics, policy.Topic{Name: "t*", Budget: budget(r.limits.allTopics)})
+		p.Topics = append(p.Topics, policy.Topic{Name: "t*", Rates: budget(r.limits.allTopics)})
 	}
 	if r.limits.oneTopic > 0 {
-		p.Topics = append(p.Topics, policy.Topic{Name: "t", Budget: budget(r.limits.oneTopic)})
+		p.Topics = append(p.Topics, policy.Topic{Name: "t", Rates: budget(r.limits.oneTopic)})
 	}
 	r.Quotas.SetPolicy(p)
 }

@@ -33,7 +33,7 @@ func forEachCut(t *testing.T, test func(*testing.T, *Fixture)) {
 		"quota": {}, "fetch.max.bytes": {},
 		"pool":       FloodPool(tenant.Limits{Rates: budget}),
 		"total":      {Broker: budget},
-		"topic rule": {Topics: []policy.Topic{{Name: "t", Budget: budget}}},
+		"topic rule": {Topics: []policy.Topic{{Name: "t", Rates: budget}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

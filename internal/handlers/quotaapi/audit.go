@@ -17,8 +17,11 @@ import (
 // maxAuditedParts limits the components of an entity in the audit log.
 const maxAuditedParts = 8
 
+// maxJudged limits the entries of a request whose audit lines have a forecast, so that a large one is not delayed.
+const maxJudged = 100
+
 // auditQuota logs an applied, validated or rejected quota change.
-func auditQuota(c *request.Call, r quota.Result, validateOnly bool) {
+func auditQuota(c *request.Call, r quota.Result, validateOnly bool, forecast zap.Field) {
 	name := func() string { return entityName(r.Components) }
 	if r.Err != nil {
 		c.AuditRejected("quota change rejected", "entity", name, r.Err)
@@ -35,7 +38,7 @@ func auditQuota(c *request.Call, r quota.Result, validateOnly bool) {
 	case validateOnly:
 		c.Broker.Audit.Info("quota change validated, not applied", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	default:
-		c.Broker.Audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
+		c.Broker.Audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New), forecast)...)
 		warnOfSurprises(c, r, fields)
 		if c.Broker.Clustered() && c.Broker.Quotas.HasLocalOverrides() && !r.OnlyExpiring {
 			c.Broker.Audit.Warn("the quota change holds on this broker only, until it restarts "+

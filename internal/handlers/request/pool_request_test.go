@@ -147,7 +147,7 @@ func TestLookupsByTimeAreLimited(t *testing.T) {
 		"quota": func(r *Fixture) { r.Set(Entry("client-id=flood", kafka.ConsumerByteRate, float64(size))) },
 		"pool":  func(r *Fixture) { r.Quotas.SetPolicy(FloodPool(tenant.Limits{Rates: budget})) },
 		"topic rule": func(r *Fixture) {
-			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: budget}}})
+			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Rates: budget}}})
 		},
 	} {
 		for ts, reconnect := range map[int64]bool{2: false, 3: true} {

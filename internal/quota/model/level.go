@@ -56,6 +56,9 @@ const NoLevel int8 = -1
 // IsForIP reports whether the level limits addresses instead of clients.
 func (l *Level) IsForIP() bool { return l.ip != absent }
 
+// NamesUser reports whether the level's entities are for one user each.
+func (l *Level) NamesUser() bool { return l.user == byName }
+
 // IsForPrefix reports whether the level matches client IDs by their beginning.
 func (l *Level) IsForPrefix() bool { return l.clientID == byPrefix }
 

@@ -57,11 +57,20 @@ func (p *Pool) settings() settings {
 }
 
 // auditChanges logs each difference between two policies.
-func auditChanges(a *watch.Audit, old, next *Policy) {
+func auditChanges(a *watch.Audit, old, next *Policy, forecast func(kafka.Entity) zap.Field) {
 	defer a.Close()
+	entities := map[string]kafka.Entity{}
+	for _, entity := range slices.AppendSeq(slices.Collect(maps.Keys(next.Quotas)), maps.Keys(next.Observed)) {
+		entities[entity.String()] = entity
+	}
 	before, after := old.parts(), next.parts()
 	for i, kind := range partKinds {
-		auditParts(a, kind.message, kind.field, before[i], after[i])
+		auditParts(a, kind.message, kind.field, before[i], after[i], func(name string) zap.Field {
+			if entity, isQuota := entities[name]; isQuota && kind.field == "entity" && forecast != nil {
+				return forecast(entity)
+			}
+			return zap.Skip()
+		})
 	}
 	// A client belongs to the first pool that matches.
 	if !slices.Equal(old.poolsAlsoIn(after[poolParts]), next.poolsAlsoIn(before[poolParts])) {
@@ -127,13 +136,14 @@ func (p *Policy) poolsAlsoIn(other map[string]settings) (names []string) {
 	return names
 }
 
-func auditParts(a *watch.Audit, message, field string, before, after map[string]settings) {
+func auditParts(a *watch.Audit, message, field string, before, after map[string]settings, extra func(name string) zap.Field) {
 	log := func(verb, name string) {
 		nameField := zap.Skip()
 		if field != "" {
 			nameField = zap.String(field, kafka.TruncateName(name))
 		}
-		a.Log(message+" "+verb, nameField, zap.Any("old", before[name].without(after[name])), zap.Any("new", after[name].without(before[name])))
+		old, next := before[name].without(after[name]), after[name].without(before[name])
+		a.Log(message+" "+verb, nameField, zap.Any("old", old), zap.Any("new", next), extra(name))
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if after[name] == nil {

@@ -8,12 +8,16 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/input/watch"
+	"kaasd/internal/kafka"
 )
 
 // File is a policy file that is reloaded when it changes. It is safe for concurrent
 // use.
 type File struct {
 	*watch.Reloader
+	// Forecast returns a further field for the audit line of a changed quota. It may be nil. Set it before Run.
+	Forecast func(kafka.Entity) zap.Field
+
 	path       string
 	check      QuotaChecker
 	memory     Memory
@@ -52,7 +56,7 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	}
 	f.apply(p)
 	if f.active != nil {
-		auditChanges(watch.NewAudit(f.audit, f.path), f.active, p)
+		auditChanges(watch.NewAudit(f.audit, f.path), f.active, p, f.Forecast)
 	}
 	f.active, f.hash = p, hash
 	f.log.Info("quota policy loaded", zap.String("file", f.path), zap.String("trigger", string(a.Trigger)), zap.String("sha256", hash),

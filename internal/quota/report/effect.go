@@ -1,15 +1,27 @@
 package report
 
 import (
+	"maps"
 	"slices"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 )
 
 // Draft is a set of changes whose effects are asked for. It has no secret.
 type Draft struct {
 	Users     map[string]DraftUser `json:"users,omitempty"`
+	AllUsers  bool                 `json:"all_users,omitempty"` // Users is the whole credentials file
 	Overrides []DraftOverride      `json:"overrides,omitempty"` // in order
+}
+
+// Selection returns the peaks that judge the entities of the draft.
+func (d Draft) Selection() peaks.Selection {
+	s := SelectionOf(Each(d.Overrides, func(o DraftOverride) kafka.Entity { return o.Entity.Entity() })...)
+	s.Users = slices.AppendSeq(s.Users, maps.Keys(d.Users))
+	s.AllClientIDs = s.AllClientIDs || len(s.Users) > 0 // a user's default can be for each client ID
+	return s
 }
 
 // DraftUser is the whole object "quotas" of a user in the credentials file.
@@ -48,6 +60,10 @@ type Effect struct {
 type QuotaEffect struct {
 	Before Resolution `json:"before"`
 	After  Resolution `json:"after"`
+
+	// Of the byte rates in After:
+	Forecast         *peaks.Forecast `json:"forecast,omitempty"`
+	ObservedForecast *peaks.Forecast `json:"observed_forecast,omitempty"`
 }
 
 // IsOwn reports whether a value is set on the entity itself.

@@ -1,4 +1,4 @@
-// Package usage counts the traffic, throttled time and peak rates of clients, whether or
+// Package usage counts the traffic and throttled time of clients, whether or
 // not they have a quota.
 package usage
 
@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/peaks"
 )
 
 // Key identifies a client.
@@ -68,18 +69,15 @@ type Table[T any] struct {
 	users  map[string]*userSeries // at most capacity
 	folded Values                 // the series whose user is kafka.OtherLabel
 
-	peaks allPeaks
+	Peaks *peaks.Table
 }
 
-// peakBytesPerClient is the part of limit.ClientUsageBytes that is for peaks.
-const peakBytesPerClient = 1800
-
-// NewTable returns a table for capacity disconnected clients, and their part of the memory for peaks.
-func NewTable[T any](capacity int) *Table[T] {
+// NewTable returns a table for capacity disconnected clients, and peakBytes of memory for peaks.
+func NewTable[T any](capacity, peakBytes int) *Table[T] {
 	return &Table[T]{
 		records: map[Key]*Client[T]{}, users: map[string]*userSeries{}, capacity: capacity,
 		firstOfUser: map[string]*Client[T]{},
-		peaks:       newPeaks(capacity * peakBytesPerClient),
+		Peaks:       peaks.NewTable(peakBytes, time.Now()),
 	}
 }
 
@@ -174,6 +172,7 @@ func (t *Table[T]) evictLightest(now int64) {
 }
 
 func (t *Table[T]) evict(r *Client[T], now int64) {
+	t.Peaks.SetTime(time.Now(), now)
 	t.flush(r, now)
 	r.series.exported = false
 	t.report(r, now)
@@ -189,8 +188,14 @@ func (t *Table[T]) evict(r *Client[T], now int64) {
 
 // flush adds the bytes since the previous flush to r.recent and to the peaks.
 func (t *Table[T]) flush(r *Client[T], now int64) {
-	throttled := r.Requests.ThrottledWithin(bucket.RateWindow, now)
+	var muted [model.Directions]bool
+	isMuted := r.Requests.ThrottledWithin(bucket.RateWindow, now)
+	for k := range muted {
+		muted[k] = isMuted && r.Bytes[k].ThrottledWithin(bucket.RateWindow, now)
+	}
 	for k := range model.Kind(model.Directions) {
+		// A quota on request time or mutations slows both directions.
+		throttled := muted[k] || isMuted && !muted[model.Produce] && !muted[model.Fetch]
 		total := r.Bytes[k].current(now)
 		counts := total.Minus(r.flushed[k])
 		// A mute can begin just after the bytes that caused it were flushed.
@@ -200,14 +205,34 @@ func (t *Table[T]) flush(r *Client[T], now int64) {
 		}
 		r.flushed[k] = total
 		r.recent += float64(counts[unitsCount])
-		t.peaks.add(r.Key, r.Application, k, peakSample{counts, throttled}, now)
+		t.Peaks.Add(peaks.Client{User: r.User, ClientID: r.ClientID, Application: r.Application}, k, peaks.Sample{
+			Bytes: counts[unitsCount], Excess: counts[excessCount], Muted: time.Duration(counts[mutedNanosCount]), Throttled: throttled,
+		})
 	}
+}
+
+// PeakSnapshot is peaks.Table.Snapshot with the latest traffic. For only some client IDs it can be a second behind,
+// because finding their clients would visit all. wall is the time of day at the tick now.
+func (t *Table[T]) PeakSnapshot(selected peaks.Selection, wall time.Time, now int64) *peaks.Snapshot {
+	t.Peaks.SetTime(wall, now)
+	if selected.All || selected.AllUsers {
+		for _, r := range t.records {
+			t.flush(r, now)
+		}
+	}
+	for _, user := range selected.Users {
+		for r := range t.OfUser(user) {
+			t.flush(r, now)
+		}
+	}
+	return t.Peaks.Snapshot(selected)
 }
 
 // Sample updates the rates and evicts the clients that disconnected idle ago. Call it
 // once per second.
 func (t *Table[T]) Sample(idle time.Duration, now int64) {
-	t.peaks.setTime(time.Now())
+	t.Peaks.SetTime(time.Now(), now)
+	defer t.Peaks.EndSecond()
 	for _, counter := range t.other.counters() {
 		counter.Sample(now)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func TestOfUserFollowsConnectionsAndEvictions(t *testing.T) {
-	random, table := rand.New(rand.NewPCG(1, 2)), NewTable[struct{}](8)
+	random, table := rand.New(rand.NewPCG(1, 2)), NewTable[struct{}](8, 1<<20)
 	var open []*Client[struct{}]
 	for range 2000 {
 		if len(open) == 0 || random.IntN(2) == 0 {

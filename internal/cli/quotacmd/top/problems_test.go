@@ -22,7 +22,7 @@ func TestProblemsComeBeforeTheTables(t *testing.T) {
 	want := []string{
 		`a\x1b[2J of logs is rejected: denied`,
 		"  kaasd acl add",
-		"checkout-* of shop uses 95% of the produce limit of tenant shop (20.0 MiB/s). To limit it:",
+		"checkout-* of shop uses 95% of the produce limit of tenant shop (20 MiB/s). To limit it:",
 		"  " + command,
 		"",
 	}

@@ -43,9 +43,6 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 	v := &view{Sort: "user", Limit: 20}
 	v.update(s)
 	want := []string{
-		"SHARED   NAME         LIMIT  RATE  USE   THROTTLED  TOTAL  LAST  MUTED",
-		"request  tenant shop  2%     2.1%  105%  90%        7      -     1",
-		"",
 		"USAGE     USER  CLIENT-ID  LIMIT      RATE       THROTTLED  BY            MUTED",
 		"produce   shop  a          1 KiB/s    1.0 KiB/s  90%        quota         1",
 		"produce   shop  b          1 KiB/s    1.0 KiB/s  90%        tenant shop   1",
@@ -55,6 +52,9 @@ func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
 		"produce   shop  e          1 kB/s     10 B/s     0%         -             0",
 		"request   shop  f          -          -          90%        quota         1",
 		"mutation  shop  g          -          -          90%        quota         1",
+		"",
+		"SHARED   NAME         LIMIT  RATE  USE   THROTTLED  TOTAL  LAST  MUTED",
+		"request  tenant shop  2%     2.1%  105%  90%        7      -     1",
 	}
 	if diff := cmp.Diff(want, v.report().Lines(80)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
