@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -75,10 +76,14 @@ func TestOfferedOverrideReachesAllBrokers(t *testing.T) {
 	s := &site{b, openBrowser(t, b, "commands.mjs", "http://"+b.HTTP+"/ui/"), t}
 	writeFile(t, s.dir, "admin.properties",
 		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=test-secret\n")
-	s.throttle("quotaFromFile", "etl", "orders", "loader")
+	set := harness.Command(b.Binary, "quota", "set", "--user=etl", "produce=3KiB", "--bootstrap-server", b.Address,
+		"--command-config", filepath.Join(s.dir, "admin.properties"))
+	must(t, set.Run())
+	s.throttle("quotaFromOverride", "etl", "orders", "loader")
 	for _, n := range c.Nodes {
-		if got := n.Metrics(t)[`kaasd_quota_configs{source="override"}`]; got != 1 {
-			t.Errorf("broker %d: got %v overrides, want 1", n.ID, got)
+		out, err := harness.Command(b.Binary, "quota", "resolve", "--user=etl", "--http", "http://"+n.HTTP).Output()
+		if err != nil || !regexp.MustCompile(`produce +6 KiB/s +user +override`).Match(out) {
+			t.Errorf("broker %d: got %v and %s, want the override", n.ID, err, out)
 		}
 	}
 }

@@ -14,7 +14,10 @@ export const MAX_TENANTS = "2000";
 export const DIRECTIONS = ["produce", "fetch"];
 
 /** The endpoints that combine the brokers of a cluster. */
-const COMBINED = new Set(["usage", "bottlenecks", "policy", "tenants", "history", "topics", "groups", "connections"]);
+const COMBINED = new Set(["usage", "bottlenecks", "policy", "tenants", "history", "topics", "groups", "connections", "quotas/review"]);
+
+/** The broker has rejected a parameter. The message names it. */
+export class BadRequest extends Error {}
 
 /** @param {string} path */
 function request(path) {
@@ -31,6 +34,7 @@ function request(path) {
  */
 export async function get(path, query) {
   const response = await request(`v1/${path}?${new URLSearchParams(COMBINED.has(path) ? { ...query, brokers: "all" } : query)}`);
+  if (response.status === 400) throw new BadRequest((await response.text()).trim());
   if (!response.ok) throw new Error(`/v1/${path}: HTTP ${response.status}`);
   return response.json();
 }

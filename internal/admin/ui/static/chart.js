@@ -2,7 +2,7 @@
 
 /** @import { Samples } from "./history.js" */
 import { byId, h, render } from "./dom.js";
-import { clock, rate } from "./format.js";
+import { clock, limitRate, rate } from "./format.js";
 import { add, span, times } from "./history.js";
 import { dim, name } from "./widgets.js";
 
@@ -16,16 +16,16 @@ import { dim, name } from "./widgets.js";
  * @property {{idx?: number | null}} cursor
  */
 
-/** @type {new (options: object, data: Samples[], parent: Element) => Plot} */
-const UPlot = Reflect.get(window, "uPlot");
+/** @type {(new (options: object, data: Samples[], parent: Element) => Plot) & {paths: {bars: (options: object) => unknown}}} */
+export const UPlot = Reflect.get(window, "uPlot");
 
 const MAX_AREAS = 6; // the number of --series-N colors
 const MIN_VISIBLE = 0.005; // the part of the total below which an area would only be a line
-const MAX_HEADROOM = 8; // a limit this far above the peak would flatten the chart, so only the legend shows it
+export const MAX_HEADROOM = 8; // a limit this far above the peak would flatten the chart, so only the legend shows it
 const RATE_STEPS = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 /** @param {string} property */
-const color = (property) => getComputedStyle(document.documentElement).getPropertyValue(`--${property}`).trim();
+export const color = (property) => getComputedStyle(document.documentElement).getPropertyValue(`--${property}`).trim();
 
 /** @param {Samples} values */
 const volume = (values) => values.map(Number).reduce((a, b) => a + b, 0);
@@ -49,24 +49,34 @@ function largest(series, total) {
   return areas;
 }
 
-/** @param {Layer[]} layers */
-function plotOptions(layers) {
+/**
+ * Returns the options that all charts of byte rates share.
+ * @param {(seconds: number) => string} formatTime
+ */
+export function axes(formatTime) {
   const axis = { stroke: color("dim"), font: `11px ${getComputedStyle(document.body).fontFamily}`, ticks: { show: false } };
   /** @type {(format: (value: number) => string) => (plot: Plot, ticks: number[]) => string[]} */
   const labels = (format) => (_, ticks) => ticks.map(format);
   /** @type {(plot: Plot, min: number, max: number) => number[]} */
   const fromZero = (_plot, _min, max) => [0, Math.max(1024, max * 1.1)];
-  /** @param {Layer} layer */
-  const style = (layer) => (layer.dashed ? { dash: [5 * devicePixelRatio, 4 * devicePixelRatio] } : { fill: `${layer.color}55` });
   return {
     padding: [6, 20, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, points: { show: false } },
     scales: { x: { range: span }, y: { range: fromZero } },
     axes: [
-      { ...axis, size: 28, space: 90, values: labels(clock), grid: { show: false } },
+      { ...axis, size: 28, space: 90, values: labels(formatTime), grid: { show: false } },
       { ...axis, size: 72, space: 28, values: labels(rate), incrs: RATE_STEPS, grid: { stroke: color("line"), width: 1 } },
     ],
+  };
+}
+
+/** @param {Layer[]} layers */
+function plotOptions(layers) {
+  /** @param {Layer} layer */
+  const style = (layer) => (layer.dashed ? { dash: [5 * devicePixelRatio, 4 * devicePixelRatio] } : { fill: `${layer.color}55` });
+  return {
+    ...axes(clock),
     series: [{}, ...layers.map((layer) => ({ stroke: layer.color, width: 1.5, points: { show: false }, ...style(layer) }))],
     // Series 0 is the time, so layer i is series i + 1. A band fills down to the layer below.
     bands: layers.flatMap((layer, i) => (i > 0 && !layer.dashed ? [{ series: [i + 1, i] }] : [])),
@@ -126,7 +136,7 @@ export class Chart {
     const entries = this.#layers.map((layer) => {
       const value = layer.values.at(this.#plot?.cursor.idx ?? -1);
       const mark = layer.dashed ? h("path", { d: "M0 4h4v2H0zM6 4h4v2H6z" }) : h("rect", { width: 10, height: 10, rx: 3 });
-      return h("span", {}, h("svg", { fill: layer.color }, mark), name(layer.label), " ", dim(typeof value === "number" ? rate(value) : "-"));
+      return h("span", {}, h("svg", { fill: layer.color }, mark), name(layer.label), " ", dim(typeof value === "number" ? (layer.dashed ? limitRate : rate)(value) : "-"));
     });
     render(this.#legend, ...entries, entries.length === 0 && dim("No traffic"));
   }

@@ -88,6 +88,19 @@ export function quotaCommand(quota, settings, status) {
 }
 
 /**
+ * Returns the command that changes a user's entry in the credentials file.
+ * @param {string} user
+ * @param {string} words its arguments, quoted
+ * @param {Status} status
+ */
+export function fileCommand(user, words, { credentials }) {
+  if (!isWritable({ user })) return hint(UNWRITABLE);
+  const file = `--file ${shellQuote(credentials.file)}`;
+  if (!user.startsWith("-")) return command(`kaasd user set ${shellQuote(user)} ${words} ${file}`);
+  return command(`kaasd user set ${words.replace(/^(\w+)=/, "--$1=")} ${file} -- ${shellQuote(user)}`); // the name would read as a flag
+}
+
+/**
  * Returns the command that removes one quota of an entity.
  * @param {string} quota
  * @param {Entity} entity

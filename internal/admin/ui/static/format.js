@@ -3,6 +3,7 @@
 /** @import { Status } from "./schema.js" */
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+const DECIMAL_UNITS = ["TB", "GB", "MB", "kB"].map((unit, i) => ({ unit, size: 1000 ** (4 - i) }));
 /** Includes all spaces but the plain one, because a browser copies a no-break space as that. */
 const NON_PRINTING = /(?! )[\p{Cc}\p{Cf}\p{Z}]/gu;
 
@@ -18,6 +19,22 @@ export function bytes(n) {
 
 /** @param {number} n bytes per second */
 export const rate = (n) => `${bytes(n)}/s`;
+
+/**
+ * Formats a limit as the commands do: in the largest unit that needs at most two decimals. Rounding would show another limit.
+ * @param {number} n bytes per second
+ */
+export function exactRate(n) {
+  const units = [...UNITS.map((unit, i) => ({ unit, size: 1024 ** i })).slice(1).reverse(), ...DECIMAL_UNITS];
+  const { unit, size } = units.find(({ size }) => n >= size && n < 1024 * size && (n * 100) % size === 0) ?? { unit: "B", size: 1 };
+  return `${n / size} ${unit}/s`;
+}
+
+/**
+ * Formats a limit that may be a share of the broker total, which is not a round number.
+ * @param {number} n bytes per second
+ */
+export const limitRate = (n) => (Number.isInteger(n) ? exactRate(n) : rate(n));
 
 /** @param {number} n */
 export const count = (n) => n.toLocaleString("en-US");
@@ -51,13 +68,19 @@ export const elapsed = (from, to) => duration(Date.parse(to) - Date.parse(from))
 export const clock = (seconds) => new Date(seconds * 1000).toTimeString().slice(0, 8);
 
 /**
+ * Formats one of the broker's timestamps in the browser's time zone, and names that.
+ * @param {string} at
+ */
+export const localTime = (at) => `${new Date(at).toLocaleString("sv-SE")} ${new Date(at).toLocaleTimeString("en-US", { timeZoneName: "short" }).split(" ").at(-1)}`;
+
+/**
  * Formats a limit in the unit of its quota.
  * @param {string} quota
  * @param {number} limit
  */
 export function quotaValue(quota, limit) {
   if (quota === "request") return `${limit}%`;
-  return quota === "mutation" ? `${limit}/s` : rate(limit);
+  return quota === "mutation" ? `${limit}/s` : limitRate(limit);
 }
 
 /**

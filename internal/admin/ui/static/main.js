@@ -6,12 +6,13 @@ import { banner, banners } from "./banners.js";
 import { byId, render } from "./dom.js";
 import { clock } from "./format.js";
 import { advance, backfill } from "./history.js";
-import { clientLink, loadControls, route, saveControl } from "./links.js";
+import { clientLink, loadControls, quotaLink, route, saveControl } from "./links.js";
 import { showBroker } from "./views/broker.js";
 import { recordUsage, showClients } from "./views/clients.js";
 import { showCluster, showClusterScope } from "./views/cluster.js";
 import { showDetail } from "./views/detail.js";
 import { showGroups } from "./views/groups.js";
+import { showQuotas } from "./views/quotas.js";
 import { openTenant, showTenant } from "./views/tenant.js";
 import { recordTenants, showTenants } from "./views/tenants.js";
 import { showTopics } from "./views/topics.js";
@@ -22,6 +23,7 @@ const REFRESH_MS = 2000;
 /** @type {Record<string, (snapshot: Snapshot) => void | Promise<void>>} */
 const views = {
   clients: showClients,
+  quotas: showQuotas,
   tenants: showTenants,
   tenant: showTenant,
   topics: showTopics,
@@ -31,6 +33,7 @@ const views = {
 };
 const dialog = /** @type {HTMLDialogElement} */ (byId("detail"));
 
+const quotaDialog = /** @type {HTMLDialogElement} */ (byId("quota-detail"));
 let lastUpdate = "never";
 /** The fragment of a client whose dialog opens as soon as its data has loaded. */
 let pendingDetail = "";
@@ -52,11 +55,14 @@ function currentView() {
   return Object.hasOwn(views, path) ? path : "clients";
 }
 
+/** Returns the address of the page, without what is open above it. */
+const pageLink = () => (route().quota ? quotaLink(null, null) : clientLink(null));
+
 function navigate() {
   openedFromPage = page === clientLink(null) && !dialog.open && !pendingDetail;
-  if (page !== clientLink(null)) {
+  if (page !== pageLink()) {
     positions.set(page, scrollY);
-    page = clientLink(null);
+    page = pageLink();
     pendingPosition = positions.get(page) ?? 0;
   }
   const view = currentView();
@@ -71,6 +77,7 @@ function navigate() {
   const { client } = route();
   pendingDetail = client ? location.hash : "";
   if (!client) dialog.close();
+  if (!route().quota) quotaDialog.close();
   needsHistory = true;
   wake();
 }
@@ -120,7 +127,7 @@ function showFailure(error) {
 /** @param {KeyboardEvent} event */
 function focusSearch(event) {
   const search = byId(currentView()).querySelector("input");
-  if (event.key !== "/" || !search || event.target === search) return;
+  if (event.key !== "/" || !search || event.target instanceof HTMLInputElement) return;
   event.preventDefault();
   search.focus();
 }
@@ -135,7 +142,7 @@ function followRowLink({ target }) {
 function changeControl({ target }) {
   if (!(target instanceof HTMLInputElement || target instanceof HTMLSelectElement)) return;
   saveControl(target);
-  page = clientLink(null);
+  page = pageLink();
   needsHistory ||= target.name === "group";
   wake();
 }
@@ -155,6 +162,8 @@ addEventListener("input", changeControl);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => wake());
 byId("detail-close").addEventListener("click", () => dialog.close());
 dialog.addEventListener("close", leaveDetail);
+byId("quota-close").addEventListener("click", () => quotaDialog.close());
+quotaDialog.addEventListener("close", () => route().quota && location.replace(quotaLink(null, null)));
 navigate();
 
 // Refreshes never overlap, so a slow response cannot replace a newer one.

@@ -86,9 +86,12 @@ export async function throttledEntries(members, snapshot) {
   return [...entries, ...more];
 }
 
-/** @param {Record<string, string>} members the parameters that select the clients */
-export async function waitingEntries(members) {
+/**
+ * @param {Record<string, string>} members the parameters that select the clients
+ * @param {Snapshot} snapshot
+ */
+export async function waitingEntries(members, { status }) {
   const { rows, more, matched } = await applications({ ...members, waiting: "true" });
-  const entries = rows.map((c) => c.waiting && entry({ ...c, rejected: undefined, throttled_share: 0 }, [explainWait(c.waiting)]));
+  const entries = rows.map((c) => c.waiting && entry({ ...c, rejected: undefined, throttled_share: 0 }, [explainWait(c.waiting, c.throttled_share, status)]));
   return { entries: [...entries, ...more], matched };
 }

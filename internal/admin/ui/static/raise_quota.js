@@ -1,25 +1,18 @@
 // How to double the quota of a client, or of all clients of an application.
 
 /** @import { Child } from "./dom.js" */
-/** @import { Client, ClientName, Entity, Expiry, Source, Status } from "./schema.js" */
+/** @import { Client, ClientName, Entity, Expiry, Limit, Source, Status, Value } from "./schema.js" */
 import { get } from "./api.js";
-import { quotaCommand, unsetCommand } from "./commands.js";
+import { fileCommand, quotaCommand, unsetCommand } from "./commands.js";
 import { h } from "./dom.js";
-import { count, policyFile, printable, shellQuote } from "./format.js";
-import { command, hint } from "./widgets.js";
+import { count, localTime, policyFile, printable, quotaArgument, quotaValue } from "./format.js";
+import { SOURCES } from "./quota_text.js";
+import { hint } from "./widgets.js";
 
 /** @typedef {{entity: Entity, limit: number, source?: Source, expiry?: Expiry}} Setting a quota, and where it is set */
 
 const MAX_CLIENT_ID_BYTES = 256; // /v1/usage truncates longer IDs
 const MAX_CLIENTS = 20; // that get a command each
-
-/** @type {Record<string, string>} */
-const CREDENTIALS_FIELDS = {
-  produce: "producerMaxByteRatePerBroker",
-  fetch: "consumerMaxByteRatePerBroker",
-  request: "requestPercentage",
-  mutation: "controllerMutationRate",
-};
 
 /** @param {ClientName} client */
 export const hasUsableID = ({ client_id }) => client_id !== "" && new TextEncoder().encode(client_id).length <= MAX_CLIENT_ID_BYTES;
@@ -95,7 +88,8 @@ async function doubledForRow(row, quota, setting) {
 }
 
 /**
- * Names the file of a quota first, because a command would hide it. For a default, offers the row's own quota first.
+ * Changes the file of a quota, or names it first, because an override would hide it.
+ * For a default, offers the row's own quota first.
  * @param {Client} row
  * @param {string} quota
  * @param {Setting} setting
@@ -104,6 +98,7 @@ async function doubledForRow(row, quota, setting) {
  */
 export async function raiseQuota(row, quota, setting, status) {
   const { entity, limit, source } = setting;
+  if (source === "base") return [hint("To double it:"), fileCommand(entity.user ?? "", quotaArgument(quota, 2 * limit), status)];
   const { target, settings } = await doubledForRow(row, quota, setting);
   /** @type {[string, Child][]} */
   const ways = [];
@@ -113,31 +108,54 @@ export async function raiseQuota(row, quota, setting, status) {
   }
   const steps = ways.map(([lead, command]) => h("div", { class: "step" }, hint(lead), command));
   if (source === "override") return steps;
-  const edit =
-    source === "base"
-      ? `In ${status.credentials.file}, raise "${CREDENTIALS_FIELDS[quota]}" in the "quotas" of user ${entity.user}. It may have Kafka's name there.`
-      : `In ${policyFile(status)}, raise "${quota}" of its entry under "quotas".`;
+  const edit = `In ${policyFile(status)}, raise "${quota}" of its entry under "quotas".`;
   const lasts = status.quota_model === "user" ? "until a restart" : 'until "kaasd quota unset"';
   return [h("p", {}, printable(edit)), hint(`A command sets an override, which hides the file ${lasts}.`), ...steps];
 }
 
 /**
- * Says how to enforce an observed quota. A command that sets an override would throttle at once.
- * @param {Entity} entity
- * @param {Source} source
+ * Says how to enforce an observed quota, and what would hide it then. A command that sets an override would throttle at once.
+ * @param {Client} client
+ * @param {Limit} observed
  * @param {Status} status
- * @returns {Child[]}
+ * @returns {Promise<Child[]>}
  */
-export function enforceQuota({ user = "" }, source, status) {
+export async function enforceQuota({ user, client_id }, { quota, entity = {}, level, source }, status) {
   const lead = "It is only observed. When it fits the client's needs, ";
-  const { file = "" } = status.credentials;
-  if (source !== "base") return [hint(`${lead}remove "mode" from its entry under "quotas" in ${policyFile(status)}.`)];
-  if (user.startsWith("-") || user.includes("\0") || user.includes("\ufffd")) return [hint(`${lead}remove "mode" from the user's "quotas" in ${file}.`)];
-  return [hint(`${lead}enforce it:`), command(`kaasd user set ${shellQuote(user)} --mode enforce --file ${shellQuote(file)}`)];
+  const steps =
+    source === "base"
+      ? [hint(`${lead}enforce it:`), fileCommand(user, "--mode enforce", status)]
+      : [hint(`${lead}remove "mode" from its entry under "quotas" in ${policyFile(status)}.`)];
+  const { quotas } = await get("quotas/resolve", { user, client_id });
+  // In the user model, an override of any key hides the files.
+  const keys = quotas.filter((q) => q.quota === quota || status.quota_model === "user");
+  const values = keys.flatMap((q) => [...(q.expiry && q.quota !== quota ? [] : [q]), ...q.hidden]).filter((v) => v.level === level);
+  if (values.some((v) => v.source === "override")) {
+    const all = status.quota_model === "user" ? "--all" : quota;
+    steps.push(hint("An override would still hide it. To remove that:"), unsetCommand(all, entity, status));
+  }
+  if (source === "policy" && quotas.some((q) => q.quota === quota && q.level === level && q.source === "base")) {
+    steps.push(hint("The credentials file would still hide it. To remove that quota:"), fileCommand(user, `${quota}=0`, status));
+  }
+  return steps;
 }
 
-/** @param {Expiry} expiry */
-export const describeExpiry = ({ at, set_by }) => printable(`set by ${set_by}, until ${new Date(at).toLocaleString()}`);
+/**
+ * Says when a limit ends, and what follows it.
+ * @param {string} quota
+ * @param {string} at
+ * @param {Value} [then]
+ */
+export function describeEnd(quota, at, then) {
+  const next = then ? `${quotaValue(quota, then.limit)}, from the ${then.level.includes("default") ? then.level : SOURCES[then.source]}` : "none";
+  return `until ${localTime(at)}; then ${next}`;
+}
+
+/**
+ * @param {string} quota
+ * @param {Expiry} expiry
+ */
+export const describeExpiry = (quota, { at, set_by, then }) => printable(`set by ${set_by}, ${describeEnd(quota, at, then)}`);
 
 /**
  * Says who has set an expiring quota, and how to end it. A command that doubles it would make it last.
@@ -148,5 +166,5 @@ export const describeExpiry = ({ at, set_by }) => printable(`set by ${set_by}, u
  * @returns {Child[]}
  */
 export function endEarly(quota, entity, expiry, status) {
-  return [hint(`It was ${describeExpiry(expiry)}. To end it now:`), unsetCommand(quota, entity, status)];
+  return [hint(`It was ${describeExpiry(quota, expiry)}. To end it now:`), unsetCommand(quota, entity, status)];
 }

@@ -4,7 +4,7 @@
 /** @import { Samples } from "./history.js" */
 /** @import { Client, Direction, Rejection, Shared, Traffic, Waiting } from "./schema.js" */
 import { h } from "./dom.js";
-import { count, percent, plural, printable, rate } from "./format.js";
+import { count, limitRate, percent, plural, printable, rate } from "./format.js";
 import { span, times } from "./history.js";
 import { tenantLink } from "./links.js";
 
@@ -147,7 +147,7 @@ export const plainRate = (value, note) => h("div", { class: "usage" }, value > 0
 export function usageBar(value, limit, sharedUse = 0, each = "") {
   if (!limit) return plainRate(value, "no limit");
   const own = each ? sharedUse : value / limit;
-  const bound = each ? `${rate(limit)} per ${each}` : `of ${rate(limit)}`;
+  const bound = each ? `${limitRate(limit)} per ${each}` : `of ${limitRate(limit)}`;
   return h("div", { class: "usage" }, rate(value), " ", dim(bound), bar(Math.max(own, sharedUse), own));
 }
 
@@ -175,16 +175,19 @@ export const waitCause = (waiting) => (waiting.cpu_limit_cores ? "cpu limit" : w
 export const isResolved = ({ denied, succeeded_since }) => Boolean(denied && succeeded_since);
 
 /**
- * Shows a rejection, or the share of time throttled or waiting, or else the excess over a limit in observe mode.
+ * Shows a rejection, or else the shares of time throttled and waiting, and the excess over a limit in observe mode.
  * @param {Record<Direction, Traffic> & {throttled_share?: number, waiting?: Waiting, rejected?: Rejection}} usage
  */
 export function stateBadge({ produce, fetch, throttled_share, waiting, rejected }) {
   if (rejected && !isResolved(rejected)) return badge("Rejected", "bad");
   const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
-  if (waiting && waiting.share > share) return badge(`Waiting ${percent(waiting.share)} for ${waitCause(waiting)}`, "warn");
-  if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");
   const excess = produce.observed_excess_rate + fetch.observed_excess_rate;
-  if (excess > 0) return badge(`Observed ${rate(excess)} over`, "info");
+  const states = [
+    share > 0 && badge(`Throttled ${percent(share)}`, "warn"),
+    waiting && waiting.share > share && badge(`Waiting ${percent(waiting.share)} for ${waitCause(waiting)}`, "warn"),
+    excess > 0 && badge(`Observed ${rate(excess)} over`, "info"),
+  ].flatMap((state) => state || []);
+  if (states.length > 0) return states.length === 1 ? states[0] : h("span", { class: "badges" }, ...states);
   return produce.rate + fetch.rate > 0 ? badge("OK", "good") : badge("Idle");
 }
 

@@ -70,11 +70,17 @@ export async function failedLogin(page) {
 /** @param {Page} page */
 export async function quotaFromFile(page) {
   await openTenant(page, "owner=etl");
-  const edit = /4 KiB\/s\. In \S+credentials.json, raise "producerMaxByteRatePerBroker" in the "quotas" of user etl\. .* hides the file/;
-  await shows(page, "#tenant-summary article", edit);
+  await shows(page, "#tenant-summary article", /4 KiB\/s\. To double it: kaasd user set etl produce=8KiB --file \S+credentials.json/);
   await atEachWidth(page, "file-quota");
-  await runOffered(page, /^kaasd quota set --user etl produce=8KiB /);
+  await runOffered(page, /^kaasd user set etl produce=8KiB /);
   await hasQuota(page, { user: "etl" }, "produce", 8192);
+}
+
+/** @param {Page} page */
+export async function quotaFromOverride(page) {
+  await openTenant(page, "owner=etl");
+  await runOffered(page, /^kaasd quota set --user etl produce=6KiB /);
+  await hasQuota(page, { user: "etl" }, "produce", 6144);
 }
 
 /** @param {Page} page */

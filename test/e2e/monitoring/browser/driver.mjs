@@ -22,8 +22,9 @@ async function open(options) {
   page.setDefaultTimeout(TIMEOUT_MS);
   page.on("pageerror", (error) => problems.push(error.stack));
   page.on("console", (message) => {
-    // Requests fail while the broker is stopped or not ready.
-    if (message.type() === "error" && !/net::ERR_|status of 503/.test(message.text())) problems.push(message.text());
+    // Requests fail while the broker is stopped or not ready, and for a rate that was typed wrongly.
+    const isMistyped = /status of 400/.test(message.text()) && message.location().url.includes("/v1/quotas/forecast?");
+    if (message.type() === "error" && !isMistyped && !/net::ERR_|status of 503/.test(message.text())) problems.push(message.text());
   });
   page.on("request", (request) => {
     if (new URL(request.url()).origin !== new URL(url).origin) problems.push(`request to ${request.url()}`);

@@ -4,7 +4,7 @@
 /** @import { Column } from "../widgets.js" */
 import { limitName, mainQuota } from "../advice.js";
 import { h } from "../dom.js";
-import { count, printable } from "../format.js";
+import { count, limitRate, printable } from "../format.js";
 import { add, clientKey, clientSamples } from "../history.js";
 import { clientLink } from "../links.js";
 import { clientLabel, dim, isResolved, name, owner, plainRate, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
@@ -30,9 +30,9 @@ function limitCell(client) {
   if (client.rejected?.denied && !isResolved(client.rejected)) return "ACL";
   const quota = mainQuota(client);
   if (quota !== "produce" && quota !== "fetch") return `${quota} quota`;
-  const { limit } = client[quota];
+  const { limit, observed } = client[quota];
   if (!limit) return dim(client.exempt ? "exempt" : "none");
-  return [h("p", {}, limitName(limit)), limit.mode === "observe" && small("observe mode")];
+  return [h("p", {}, limitName(limit)), observed && small(limit.mode === "observe" ? "observe mode" : `${limitRate(observed.limit)} observed`)];
 }
 
 /**

@@ -5,7 +5,7 @@ import { DIRECTIONS, get, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
 import { kafkaCommand } from "../commands.js";
 import { byId, render, valueOf } from "../dom.js";
-import { count, plural, rate } from "../format.js";
+import { count, limitRate, plural, rate } from "../format.js";
 import { record, recordClient, samples } from "../history.js";
 import { rejectedEntries, throttledEntries, waitingEntries, withProblems } from "../problems.js";
 import { empty, rowCount, stat } from "../widgets.js";
@@ -24,7 +24,7 @@ export async function showClients(snapshot) {
   const [rejected, throttled, waiting] = await Promise.all([
     rejectedEntries({}, snapshot),
     throttledEntries({}, snapshot),
-    waitingEntries({}),
+    waitingEntries({}, snapshot),
     showTable(snapshot),
   ]);
   byId("rejected-card").hidden = rejected.length === 0;
@@ -45,7 +45,7 @@ export async function showClients(snapshot) {
 function showStats({ usage: { summary, window_seconds, brokers }, policy: { broker } }, waiting) {
   const note = waiting > 0 ? `and ${plural(waiting, "application")} waiting` : `in the last ${window_seconds} s`;
   /** @param {number | null | undefined} limit */
-  const outOf = (limit) => (limit ? `of ${rate(limit)}${brokers ? " per broker" : ""}` : "");
+  const outOf = (limit) => (limit ? `of ${limitRate(limit)}${brokers ? " per broker" : ""}` : "");
   render(
     "client-stats",
     stat("Produce", rate(summary.produce_rate), outOf(broker?.produce.limit)),

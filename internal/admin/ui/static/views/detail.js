@@ -9,11 +9,11 @@ import { h, render } from "../dom.js";
 import { bytes, elapsed, plural, printable, quotaValue } from "../format.js";
 import { clientKey, clientSamples, recordClient } from "../history.js";
 import { tenantLink } from "../links.js";
+import { SOURCES } from "../quota_text.js";
 import { describeExpiry } from "../raise_quota.js";
 import { explainRejection } from "../rejections.js";
 import { badge, card, dim, empty, inPool, name, rowCount, small, stateBadge, table } from "../widgets.js";
 
-const SOURCES = { override: "Kafka API", base: "credentials file", policy: "policy file" };
 const charts = { produce: new Chart("detail-produce"), fetch: new Chart("detail-fetch") };
 
 /**
@@ -35,7 +35,7 @@ export async function showDetail(snapshot, id) {
     recordClient(client, group);
     render("detail-advice", ...(await adviceList(client, snapshot)));
   } else {
-    render("detail-advice", empty("No recent usage", "The limits below apply when this client connects."));
+    render("detail-advice", empty("No recent usage", `The limits below apply when this client connects. ${await lastThrottleOfMonth(id.user)}.`));
   }
   const tenant = h("a", { href: tenantLink(client ?? id) }, name(id.user), client && inPool(client));
   render("detail-title", name(id.client_id), small("User ", tenant));
@@ -58,13 +58,27 @@ async function adviceList(client, snapshot) {
   const { usage } = snapshot;
   const bottlenecks = await getBottlenecks(snapshot);
   const last = client.last_throttled_at;
-  const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
+  const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : await lastThrottleOfMonth(client.user);
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
   if (client.rejected && client.throttled_share + client.produce.rate + client.fetch.rate === 0) quotas.clear();
   const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, snapshot, bottlenecks)));
-  if (client.waiting) advice.unshift([explainWait(client.waiting)]);
+  if (client.waiting) {
+    const position = client.throttled_share > 0 ? advice.length : 0;
+    advice.splice(position, 0, [explainWait(client.waiting, client.throttled_share, snapshot.status)]);
+  }
   if (client.rejected) advice.unshift(await explainRejection(client, snapshot));
   return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
+}
+
+/**
+ * A client's counters begin anew at a restart, but the peaks of its user do not.
+ * @param {string} user
+ */
+async function lastThrottleOfMonth(user) {
+  const { entities, as_of, since } = await get("quotas/review", { user });
+  const times = DIRECTIONS.flatMap((direction) => entities.at(0)?.[direction]?.last_throttled_at ?? []);
+  const last = times.sort().at(-1);
+  return last ? `Its user was last throttled ${elapsed(last, as_of)} ago` : `Not throttled in ${elapsed(since, as_of)}`;
 }
 
 /**
@@ -86,7 +100,7 @@ function limitTable({ quotas, shared = [] }, snapshot) {
   return table(rows, [
     { title: "Quota", cell: (r) => r.quota },
     { title: "Limit", number: true, cell: (r) => quotaValue(r.quota, r.limit) },
-    { title: "Set by", cell: (r) => [r.origin, small("expiry" in r && r.expiry ? describeExpiry(r.expiry) : sourceOf(r))] },
+    { title: "Set by", cell: (r) => [r.origin, small("expiry" in r && r.expiry ? describeExpiry(r.quota, r.expiry) : sourceOf(r))] },
     { title: "Shared by", cell: (r) => h("p", {}, printable(r.shared_by ?? "")) },
     { title: "State", cell: (r) => badge(r.state, r.state === "enforced" ? "good" : "") },
   ]);

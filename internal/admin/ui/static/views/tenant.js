@@ -94,7 +94,7 @@ async function problemCards(members, snapshot) {
   const [rejected, throttled, waiting] = await Promise.all([
     rejectedEntries(members, snapshot),
     throttledEntries(members, snapshot),
-    waitingEntries(members),
+    waitingEntries(members, snapshot),
   ]);
   return [entryCard("Rejected in the last minute", rejected), entryCard("Throttled or waiting now", [...throttled, ...waiting.entries])];
 }

@@ -3,7 +3,7 @@
 /** @import { Tone } from "../widgets.js" */
 /** @import { Client, Direction, Holder, Holding, Policy, Pool, Share, TenantName, TotalRetention } from "../schema.js" */
 import { limitName, mainQuota } from "../advice.js";
-import { percent, rate } from "../format.js";
+import { limitRate, percent, rate } from "../format.js";
 import { tenantKey } from "../history.js";
 import { isResolved, NEAR_LIMIT, plainRate, sharedBar, usageBar, waitCause } from "../widgets.js";
 import { hasFairLimit, resourceName } from "./holdings.js";
@@ -149,6 +149,6 @@ export function rateBar({ pool, usage, config, share }, direction) {
   }
   if (tightest) return sharedBar(tightest);
   // A limit on a part of the tenant, or on its request time, can throttle it too.
-  if (traffic && quota) return plainRate(traffic.rate, `${quota.scope === "topic" ? "topic rule" : "a quota"} of ${rate(quota.limit)}`);
+  if (traffic && quota) return plainRate(traffic.rate, `${quota.scope === "topic" ? "topic rule" : "a quota"} of ${limitRate(quota.limit)}`);
   return plainRate(traffic?.rate ?? 0, usage?.throttled_share ? "" : "no limit");
 }
