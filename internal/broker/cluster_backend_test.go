@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/cluster/registry"
 )
 
@@ -27,7 +29,7 @@ func TestRetryStartup(t *testing.T) {
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
 			attempts := 0
-			err := retryStartup(t.Context(), func() error {
+			err := startup{log: zap.NewNop()}.retry(t.Context(), func() error {
 				if attempts++; attempts > tt.failures {
 					return nil
 				}
