@@ -3,8 +3,10 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"go.uber.org/zap"
@@ -13,8 +15,19 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
 )
+
+// ImportedPeaks returns a stopped node's peaks as the object of the broker with cfg's ID. If no such broker starts,
+// the others read them as those of a broker that has left.
+func ImportedPeaks(ctx context.Context, cfg Config) (objects map[string][]byte, err error) {
+	data, err := peakFile{vfs.OS(), filepath.Join(cfg.DataDir, peaksFile)}.Load(ctx)
+	if err != nil || len(data) == 0 {
+		return nil, err
+	}
+	return map[string][]byte{peaksName(cfg.NodeID): data}, nil
+}
 
 // ByteRate is a limit whose meaning in a cluster depends on quota.scope.
 type ByteRate struct {
@@ -74,7 +87,7 @@ func (b *Broker) byteRates(image *metadata.Image) (rates []ByteRate) {
 		add("pool "+pool.Name, pool.Rates)
 	}
 	for _, rule := range file.Topics {
-		add("topic rule "+string(rule.Name), tenant.Rates{Produce: rule.Produce, Fetch: rule.Fetch, Burst: rule.Burst})
+		add("topic rule "+string(rule.Name), rule.Rates)
 	}
 	tenants := image.Tenants().All()
 	if b.tenantFile != nil {

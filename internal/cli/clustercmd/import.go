@@ -45,6 +45,9 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 	}
 	defer o.KV.Close()
 	o.Check = func(image *metadata.Image) error { return checkQuotas(a, cfg, image) }
+	if o.Objects, err = broker.ImportedPeaks(c.Context(), cfg.Broker); err != nil {
+		a.Note("warning: the cluster will measure its peaks anew: %v", err)
+	}
 	progress := a.NewProgress()
 	o.Progress = func(state provision.Progress) { showProvisioning(progress, state) }
 	result, err := provision.Import(retry.Background(c.Context()), dir, o)
