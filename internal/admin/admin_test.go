@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/health"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 )
@@ -28,6 +29,7 @@ func fakeDeps() Deps {
 	limit := 1048576.0
 	client := "loadgen"
 	return Deps{
+		Faults: func() []health.Fault { return nil }, PutRate: func() float64 { return 0 },
 		Cluster: fakeCluster,
 		Topics:  func() []Topic { return nil },
 		Groups:  func() []Group { return nil },

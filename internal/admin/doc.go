@@ -6,6 +6,7 @@
 //	/readyz              readiness probe; ?verbose lists the checks
 //	/metrics             Prometheus or OpenMetrics format
 //	/v1/status           version, listeners and reload status
+//	/v1/health           healthy, or what is wrong
 //	/v1/quotas           quotas and usage by entity
 //	/v1/quotas/resolve   effective quotas of a client or IP address
 //	/v1/usage            usage by user and client ID

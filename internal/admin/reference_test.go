@@ -21,7 +21,7 @@ var responses = map[string]any{
 	"/v1/usage/peaks": Peaks{}, "/v1/bottlenecks": Bottlenecks{}, "/v1/policy": Policy{}, "/v1/tenants": Tenants{},
 	"/v1/history": History{}, "/v1/connections": Connections{}, "/v1/users": Users{}, "/v1/topics": Topics{},
 	"/v1/groups": Groups{}, "/v1/cluster": Cluster{}, "/v1/quotas/review": Review{}, "/v1/quotas/effects": Effects{},
-	"/v1/quotas/review-draft": Review{}, "/v1/quotas/forecast": Forecast{},
+	"/v1/quotas/review-draft": Review{}, "/v1/quotas/forecast": Forecast{}, "/v1/health": Health{},
 }
 
 // peerFields appear only in the responses that brokers send to each other.

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/tenantfile"
 )
 
@@ -84,6 +86,8 @@ type Credentials struct {
 	Error    string     `json:"error"` // of the last reload; empty on success
 
 	Unapplied []Unapplied `json:"unapplied,omitempty"`
+	// LackingBrokers are the live brokers that have other content or do not respond. Only brokers=all asks them.
+	LackingBrokers []kafka.BrokerID `json:"lacking_brokers,omitempty"`
 }
 
 // Unapplied counts the users whose entry in the credentials file does not apply for one reason.
@@ -132,5 +136,11 @@ type Counts struct {
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	status := s.deps.Status()
 	status.HTTPUser, _, _ = r.BasicAuth()
+	// After Status, so that the others are compared with no older content than it names.
+	if r.URL.Query().Get("brokers") == "all" {
+		ctx, cancel := context.WithTimeout(r.Context(), peerTimeout)
+		defer cancel()
+		status.Credentials.LackingBrokers = s.deps.LackingCredentials(ctx)
+	}
 	writeJSON(w, status)
 }

@@ -12,6 +12,8 @@ import (
 // fileGrace outlasts the distribution of a changed file. Kubernetes takes about a minute.
 const fileGrace = 2 * time.Minute
 
+const credentialsSubject = "credentials.file"
+
 func (c *clusterBackend) openPeerChecks() {
 	access := peercheck.Access(c.b.cfg.Access)
 	access.SuperUsers = c.b.cfg.SuperUsers()
@@ -32,7 +34,7 @@ func (c *clusterBackend) openPeerChecks() {
 func (c *clusterBackend) peerSubjects() []peercheck.Subject {
 	b := c.b
 	return []peercheck.Subject{{
-		Name: "credentials.file", Advice: "users and base quotas depend on the broker; give all the same file", Grace: fileGrace,
+		Name: credentialsSubject, Advice: "users and base quotas depend on the broker; give all the same file", Grace: fileGrace,
 		Live: true, Value: func() string { return peercheck.Conceal(b.saltKey, b.credentials.Status().SHA256) },
 	}, {
 		Name: "quota.policy.file", Advice: "limits depend on the broker; give all the same file", Grace: fileGrace,

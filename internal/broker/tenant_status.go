@@ -16,6 +16,7 @@ func (b *Broker) tenantStatus(name string) stored.Status {
 	r.Pool, r.Applications = b.quotas.PoolUsage(time.Now(), name)
 	r.Held = b.tenants.Pool(name)
 	status := r.Status()
+	status.Faults = b.tenantFaults()
 	status.TotalRetention = b.partitions.TotalRetention(name)
 	status.ShareGroups = b.groups.ShareGroupsOf(name)
 	return status
@@ -28,6 +29,7 @@ func (b *Broker) userStatus(user string) stored.Status {
 	r.Applications, limits = b.quotas.UserUsage(time.Now(), user)
 	r.Held = b.tenants.User(user)
 	status := r.UserStatus(user, limits)
+	status.Faults = b.tenantFaults()
 	status.SyncsAlways = !r.Clustered && b.cfg.Storage.Flush == storage.FlushAlways
 	return status
 }

@@ -27,12 +27,12 @@ func TestClusterUnpin(t *testing.T) {
 	}
 	c.AwaitBalance()
 	runInOrder(t, b, []commandCase{
-		{"cluster status", exit.OK, `(t +\d +1 +\d+ +online, pinned to 1\n){4}`},
+		{"cluster status --search t", exit.OK, `(t +\d +1 +\d+ +online, pinned to 1\n){4}`},
 		{"cluster unpin t 1", exit.OK, `^unpinned t-1\n$`},
 		{"cluster unpin t 1", exit.OK, `^none of the partitions is pinned\n$`},
 		{"cluster unpin t 2 9", exit.Rejected, `^unpinned t-2\n.*t-9`},
 		{"cluster unpin t -o json", exit.OK, `"unpinned":\[0,3\]`},
-		{"cluster status", exit.OK, `(t +\d +1 +\d+ +online\n){4}`},
+		{"cluster status --search t", exit.OK, `(t +\d +1 +\d+ +online\n){4}`},
 		{"cluster unpin missing", exit.Rejected, `missing`},
 		{"cluster unpin t first", exit.Usage, `not a partition number`},
 		{"cluster unpin", exit.Usage, `missing topic`},

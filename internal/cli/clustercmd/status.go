@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/health"
 	"kaasd/internal/input/duration"
 )
 
@@ -33,10 +35,17 @@ func newClusterStatus(a *app.App) *cobra.Command {
 	var o clusterStatusOptions
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "show the brokers and the owner of each partition",
-		Long: `Show one broker's view of the cluster. Without --search, --all or -o json, the
-command lists up to 20 partitions, worst first. Coordinator shards appear as the
-topics (groups) and (transactions). The states are:
+		Short: "say whether the cluster is healthy, and show its brokers and partitions",
+		Long: `Show the cluster. The first line is "healthy", or says what is wrong: stalled
+writes, a lost lease, partitions without a leader for 10 s, or a broker that is
+down. A broker that was stopped with SIGTERM is no fault. One that has crashed
+counts until it returns, for at most a day.
+
+The PUTs to the bucket are those of all brokers in the last one to two minutes.
+
+Without --search, --all or -o json, the command lists up to 20 partitions that
+are not online. Coordinator shards appear as the topics (groups) and
+(transactions). The states are:
 
   offline  no live broker owns the partition
   loading  its owner does not serve it yet
@@ -72,7 +81,12 @@ func clusterStatus(a *app.App, ctx context.Context, o clusterStatusOptions) erro
 	} else if err != nil {
 		return err
 	}
+	var verdict admin.Health // a broker that a rolling upgrade has not reached has none
+	if _, err := h.GetJSON(ctx, admin.HealthPath, &verdict); err != nil && !errors.Is(err, client.ErrNotFound) {
+		return err
+	}
 	a.NoteEndpoint(o.http, h)
+	noteSilentBrokers(a, c, verdict.Brokers)
 	if !c.Serving {
 		a.Note("broker %d has no valid lease in etcd, so its view may be outdated", c.NodeID)
 	}
@@ -81,40 +95,68 @@ func clusterStatus(a *app.App, ctx context.Context, o clusterStatusOptions) erro
 			d.Subject, d.Brokers, c.NodeID, duration.Approx(c.AsOf.Sub(d.Since)), d.Advice)
 	}
 	if a.WantsJSON() {
-		return a.PrintJSON(c)
+		return a.PrintJSON(struct {
+			admin.Cluster
+			Health admin.Health `json:"health,omitzero"`
+		}{c, verdict})
 	}
 	if !complete {
-		c.Logs = slices.DeleteFunc(c.Logs, func(l admin.Log) bool { return l.Shard && l.State == admin.LogOnline })
+		c.Logs = slices.DeleteFunc(c.Logs, func(l admin.Log) bool { return l.State == admin.LogOnline })
+		c.Matched = c.Counts.Leaderless + c.Counts.Moving
 	}
-	printCluster(a, c)
+	printCluster(a, c, verdict)
+	switch omitted := c.Matched - len(c.Logs); {
+	case c.Matched == 0 && o.search != "":
+		a.Note("no topic matches")
+	case omitted > 0:
+		a.Note("%d more partitions and shards are not online (use --all or --search)", omitted)
+	}
 	return nil
 }
 
-func printCluster(a *app.App, c admin.Cluster) {
+// noteSilentBrokers names the live brokers that the verdict lacks. The others have stopped, or are in the verdict.
+func noteSilentBrokers(a *app.App, c admin.Cluster, asked *admin.Coverage) {
+	if asked == nil {
+		return
+	}
+	for _, missing := range asked.Missing {
+		if slices.ContainsFunc(c.Brokers, func(b admin.ClusterBroker) bool { return b.ID == int32(missing.ID) && !b.Leaving }) {
+			a.Note("warning: broker %d has not reported its health: %s", missing.ID, missing.Reason)
+		}
+	}
+}
+
+func printCluster(a *app.App, c admin.Cluster, verdict admin.Health) {
+	if verdict.Text != "" {
+		a.PrintLine("%s", verdict.Text)
+	}
 	a.PrintLine("cluster %s: %s, %s, %d coordinator shards; %d without a leader, %d moving", c.ClusterID,
 		output.Count(len(c.Brokers), "broker", "brokers"), output.Count(c.Counts.Partitions, "partition", "partitions"),
 		c.Counts.Shards, c.Counts.Leaderless, c.Counts.Moving)
-	switch fast := c.FastCommits; {
-	case fast.Detail != "":
-		a.PrintLine("fast commits on broker %d: %s, because %s", c.NodeID, fast.State, fast.Detail)
-	default:
-		a.PrintLine("fast commits on broker %d: %s", c.NodeID, fast.State)
+	if verdict.Text != "" {
+		a.PrintLine("%s", describePuts(verdict.PutsPerSecond))
+	}
+	switch fast := c.FastCommits; fast.State {
+	case "on":
+		a.PrintLine("fast commits on broker %d: on", c.NodeID)
+	case "paused":
+		a.PrintLine("fast commits on broker %d: paused, because %s", c.NodeID, fast.Detail)
 	}
 	a.PrintLine("")
-	output.Table(a.Out, "", clusterBrokerRows(c))
+	output.Table(a.Out, "", clusterBrokerRows(c, verdict.Faults))
 	if len(c.Logs) > 0 {
 		a.PrintLine("")
 		output.Table(a.Out, "", clusterLogRows(c.Logs))
 	}
-	switch omitted := c.Matched - len(c.Logs); {
-	case c.Matched == 0:
-		a.Note("no topic matches")
-	case omitted > 0:
-		a.Note("%d more partitions and shards (use --all or --search)", omitted)
-	}
 }
 
-func clusterBrokerRows(c admin.Cluster) [][]string {
+func describePuts(perSecond float64) string {
+	const month = 30 * 24 * time.Hour
+	return fmt.Sprintf("bucket: %.1f PUTs a second, or %.1f million a month (under load, a longer cluster.wal.interval needs fewer)",
+		perSecond, perSecond*month.Seconds()/1e6)
+}
+
+func clusterBrokerRows(c admin.Cluster, faults []health.Fault) [][]string {
 	rows := [][]string{{"BROKER", "STATE", "PARTITIONS", "SHARDS", "UPTIME", "VERSION", "LISTENERS"}}
 	hasRacks := slices.ContainsFunc(c.Brokers, func(b admin.ClusterBroker) bool { return b.Rack != "" })
 	if hasRacks {
@@ -136,6 +178,11 @@ func clusterBrokerRows(c admin.Cluster) [][]string {
 			row = append(row, cmp.Or(b.Rack, "-"))
 		}
 		rows = append(rows, row)
+	}
+	for _, f := range faults {
+		if f.Kind == health.Down && len(f.Brokers) == 1 {
+			rows = append(rows, append([]string{fmt.Sprint(f.Brokers[0]), "down"}, slices.Repeat([]string{"-"}, len(rows[0])-2)...))
+		}
 	}
 	return rows
 }

@@ -33,6 +33,7 @@ func newTenantDescribe(a *app.App) *cobra.Command {
 		Long: `Show a tenant's keys and its status, summed over the brokers. NAME defaults to
 the caller's own tenant. A login without one sees its own limits, applications,
 throttles and waits, and nothing of other users. It needs no ACL for that.
+If something is wrong with the brokers, the first line says what.
 
 A note on stderr says if a tenant without total_retention is heading for its
 max_storage: its current produce rate times the default retention exceeds that
@@ -135,6 +136,7 @@ func noteForecast(a *app.App, t *stored.Tenant, f *tenantadmin.Forecast) {
 }
 
 func printTenantStatus(a *app.App, t *stored.Tenant, s tenantadmin.Status) {
+	printFaults(a, s)
 	a.PrintLine("tenant %s, on %s", t.Name, output.Count(len(s.Brokers), "broker", "brokers"))
 	printTenantKeys(a, t)
 	printTables(a, tenantLimitRows(t, s), tenantUserRows(t, s), tenantApplicationRows(s))
@@ -153,6 +155,13 @@ func printTenantStatus(a *app.App, t *stored.Tenant, s tenantadmin.Status) {
 	printWaitRemedy(a, s)
 }
 
+func printFaults(a *app.App, s tenantadmin.Status) {
+	if s.Health.IsBad() {
+		a.PrintLine("%s", s.Health.Text)
+		a.PrintLine("")
+	}
+}
+
 // printTables prints the tables that have more than a header.
 func printTables(a *app.App, tables ...[][]string) {
 	for _, rows := range tables {
@@ -164,6 +173,9 @@ func printTables(a *app.App, tables ...[][]string) {
 }
 
 func printWaitRemedy(a *app.App, s tenantadmin.Status) {
+	if s.Health.IsBad() { // the application is not to blame
+		return
+	}
 	waitsForSync := func(app stored.ApplicationStatus) bool { return app.Waiting.NeedsSyncRemedy(app.ThrottledShare) }
 	isThrottled := func(app stored.ApplicationStatus) bool { return app.ThrottledBy != nil }
 	tenantWaits := s.Waiting.IsForSync() && !slices.ContainsFunc(s.Applications, isThrottled)

@@ -1,13 +1,16 @@
 package tenantcmd
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/cli/app"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/health"
 	"kaasd/internal/limit/turns"
 	"kaasd/internal/tenant/stored"
 )
@@ -51,4 +54,15 @@ func TestDescribeSaysWhenAThrottleWas(t *testing.T) {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	})
+}
+
+func TestFaultReplacesTheAdviceOnSyncs(t *testing.T) {
+	for want, faults := range map[bool][]health.Fault{true: nil, false: {{Kind: health.DiskFull}}} {
+		var out strings.Builder
+		s := tenantadmin.Status{Waiting: turns.Waiting{For: "sync", Share: 0.9}, Health: health.Judge(faults)}
+		printTenantStatus(app.New(app.Options{Stdout: &out}), &stored.Tenant{}, s)
+		if strings.Contains(out.String(), "send without waiting") != want || strings.HasPrefix(out.String(), "tenant") != want {
+			t.Errorf("faults %v: got\n%s\nwant the advice instead of the verdict: %t", faults, &out, want)
+		}
+	}
 }

@@ -23,6 +23,7 @@ func describeUser(a *app.App, ctx context.Context, cluster *client.Cluster) erro
 	if a.WantsJSON() {
 		return a.PrintJSON(map[string]any{"user": s.User, "status": s})
 	}
+	printFaults(a, s)
 	a.PrintLine("user %s, on %s", s.User, output.Count(len(s.Brokers), "broker", "brokers"))
 	if len(s.Limits) == 0 {
 		a.PrintLine("nothing limits its byte rates")

@@ -154,6 +154,10 @@ func (p *perfCommand) noteWait(ctx context.Context, clientID string) {
 	}
 	defer cluster.Close()
 	status, _ := tenantadmin.OwnStatus(ctx, cluster)
+	if status.Health.IsBad() {
+		p.Note("note: %s", status.Health.Text)
+		return
+	}
 	for _, a := range status.Applications {
 		if a.Application != usage.Application(clientID) || a.Waiting.Share == 0 {
 			continue

@@ -14,7 +14,9 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/health"
 	"kaasd/internal/input/duration"
+	"kaasd/internal/kafka"
 )
 
 const reloadPollInterval = 100 * time.Millisecond
@@ -26,7 +28,7 @@ type waitFlags struct {
 }
 
 func (f *waitFlags) add(c *cobra.Command) {
-	c.Flags().BoolVar(&f.enabled, "wait", false, "wait until the broker has loaded the file; with the Kafka API, until each broker accepts the login")
+	c.Flags().BoolVar(&f.enabled, "wait", false, "wait until each broker has loaded the file; with the Kafka API, until each broker accepts the login")
 	app.AddDurationFlag(c, &f.timeout, "timeout", 30*time.Second, "how long --wait waits")
 }
 
@@ -53,11 +55,15 @@ func (u *userEdit) await(ctx context.Context, wait func(context.Context) error) 
 	return nil
 }
 
-// awaitReload waits until the broker's active credentials are those of the file at path.
+// awaitReload waits until the active credentials of every live broker are those of the file at path.
 func (u *userEdit) awaitReload(ctx context.Context, h *client.HTTP, path string) error {
 	var last error
 	for {
-		err := checkLoaded(ctx, h, path)
+		lacking, err := checkLoaded(ctx, h, path)
+		if len(lacking) > 0 {
+			u.NoteOnce(fmt.Sprintf("waiting for %s to load the change (each broker reads its own copy of the file)", health.NameBrokers(lacking)))
+			err = fmt.Errorf("the change has not reached %s (copy %s there)", health.NameBrokers(lacking), path)
+		}
 		if err == nil || exit.Code(err) == exit.Rejected {
 			return err
 		}
@@ -70,22 +76,23 @@ func (u *userEdit) awaitReload(ctx context.Context, h *client.HTTP, path string)
 	}
 }
 
-// checkLoaded reads the file each time, because another command may change it meanwhile.
-func checkLoaded(ctx context.Context, h *client.HTTP, path string) error {
+// checkLoaded reads the file each time, because another command may change it meanwhile. Once the broker
+// has loaded it, checkLoaded returns the other brokers that have not.
+func checkLoaded(ctx context.Context, h *client.HTTP, path string) (lacking []kafka.BrokerID, err error) {
 	var status admin.Status
-	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
-		return err
+	if _, err := h.GetJSON(ctx, "/v1/status?brokers=all", &status); err != nil {
+		return nil, err
 	}
 	active, file := status.Credentials, readSnapshot(path)
 	switch {
 	case file != nil && file.SHA256 == active.SHA256:
-		return nil
+		return active.LackingBrokers, nil
 	case active.File == "":
-		return errors.New("the broker at " + h.URL + " has no credentials file (set credentials.file, or select another broker with --http)")
+		return nil, errors.New("the broker at " + h.URL + " has no credentials file (set credentials.file, or select another broker with --http)")
 	case active.Error != "":
-		return fmt.Errorf("the broker at %s cannot load %s: %s", h.URL, active.File, active.Error)
+		return nil, fmt.Errorf("the broker at %s cannot load %s: %s", h.URL, active.File, active.Error)
 	}
-	return fmt.Errorf("the broker at %s has other content in %s (check --file and --http)", h.URL, active.File)
+	return nil, fmt.Errorf("the broker at %s has other content in %s (check --file and --http)", h.URL, active.File)
 }
 
 // readSnapshot returns nil for a credentials file that is missing or invalid.

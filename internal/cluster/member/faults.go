@@ -4,16 +4,13 @@ import (
 	"errors"
 	"time"
 
+	"kaasd/internal/cluster/registry"
 	"kaasd/internal/health"
 	"kaasd/internal/storage/kv"
 )
 
-const (
-	// leaderGrace outlasts a handover, the failover after a crash, and the first load of a new cluster.
-	leaderGrace = 10 * time.Second
-	// downMemory ends the report of a broker that was replaced by one with another ID.
-	downMemory = 24 * time.Hour
-)
+// leaderGrace outlasts a handover, the failover after a crash, and the first load of a new cluster.
+const leaderGrace = 10 * time.Second
 
 // fencing is the end of a session that was not asked for.
 type fencing struct {
@@ -50,7 +47,7 @@ func (m *Member) Faults() (faults []health.Fault) {
 	}
 	state := m.State()
 	for id, since := range state.Down {
-		if id != m.opts.Self && time.Since(since) < downMemory {
+		if id != m.opts.Self && time.Since(since) < registry.DownMemory {
 			faults = append(faults, health.Fault{Kind: health.Down, Brokers: []int32{int32(id)}, Seconds: health.Since(since)})
 		}
 	}

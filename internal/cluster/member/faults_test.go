@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/registry"
 	"kaasd/internal/health"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/fault"
@@ -35,7 +36,7 @@ func TestCrashedBrokerIsDownUntilItReturns(t *testing.T) {
 		c.wantVerdict(1, "healthy")
 		c.brokers[2].crash()
 		time.Sleep(lease)
-		c.brokers[3].State().Down[2] = time.Now().Add(-downMemory)
+		c.brokers[3].State().Down[2] = time.Now().Add(-registry.DownMemory)
 		c.wantVerdict(3, "healthy")
 	})
 }

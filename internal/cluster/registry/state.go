@@ -17,6 +17,9 @@ import (
 
 const statePrefix = "member/"
 
+// DownMemory is how long an entry of State.Down counts. A broker may have been replaced by one with another ID.
+const DownMemory = 24 * time.Hour
+
 // State holds the brokers and owners at one revision. It is immutable, including
 // everything it references.
 type State struct {
@@ -173,6 +176,7 @@ func (s *State) apply(e kv.Event) (err error) {
 func (s *State) applyBroker(e kv.Event) error {
 	if i := slices.IndexFunc(s.Brokers, func(b *Broker) bool { return b.key() == e.Key }); i >= 0 {
 		if old := s.Brokers[i]; e.Deleted && !old.Leaving {
+			maps.DeleteFunc(s.Down, func(_ kafka.BrokerID, since time.Time) bool { return time.Since(since) >= DownMemory })
 			s.Down[old.ID] = time.Now()
 		}
 		s.Brokers = slices.Delete(s.Brokers, i, i+1)

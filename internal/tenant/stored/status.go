@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"kaasd/internal/health"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/turns"
 )
@@ -26,6 +27,8 @@ type Status struct {
 	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
 	// Waiting is the tenant's longest wait for a turn. Take the one with the largest share.
 	Waiting turns.Waiting `json:"waiting,omitzero"`
+	// Faults are what the broker knows to be wrong. Combine them with health.Judge.
+	Faults []health.Fault `json:"faults,omitempty"`
 	// TotalRetention is set if the tenant has one. Combine it with Plus.
 	TotalRetention *RetentionStatus `json:"total_retention,omitempty"`
 
@@ -179,6 +182,7 @@ func (s Status) Encode() string {
 		applications[i].Application = kafka.TruncateName(applications[i].Application)
 	}
 	s.User = kafka.TruncateName(s.User)
+	s.Faults, _ = entriesWithin(s.Faults, maxStatusBytes/16)
 	s.Limits, _ = entriesWithin(s.Limits, maxStatusBytes/4)
 	s.Rates = append([]RateStatus{}, s.Rates...)
 	for i, rate := range s.Rates {

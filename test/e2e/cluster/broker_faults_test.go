@@ -43,6 +43,7 @@ func joinAndLeave(s *scenario) {
 func killBroker(s *scenario) {
 	victim, others := s.pick()
 	victim.Kill()
+	s.awaitVerdict(others[0], "broker %d has been down", victim.ID)
 	s.awaitServing(others)
 	s.must(victim.Start())
 }
@@ -56,6 +57,7 @@ func restartBroker(s *scenario) {
 func loseDisk(s *scenario) {
 	victim, others := s.pick()
 	victim.Kill()
+	s.awaitVerdict(others[0], "broker %d has been down", victim.ID)
 	s.must(os.RemoveAll(victim.DataDir))
 	s.awaitServing(others)
 	s.must(victim.Start())
@@ -83,6 +85,7 @@ func wipeBrokers(s *scenario) {
 func pauseBroker(s *scenario) {
 	victim, others := s.pick()
 	victim.Pause()
+	s.awaitVerdict(others[0], "broker %d has been down", victim.ID)
 	s.awaitServing(others)
 	victim.Resume()
 }

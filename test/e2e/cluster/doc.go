@@ -31,6 +31,8 @@
 //   - The idempotent producer gets no error, and the consumer skips nothing.
 //   - Every producer and partition makes progress after each fault, and leaders are balanced again.
 //   - etcd's history holds no commit by a broker whose registration was gone.
+//   - The verdict of kaasd cluster status names a lasting fault within 15 s, and none during clean stops, joins
+//     and slow uploads.
 //   - Deleted topics leave no objects.
 //
 // Other tests follow the backup guide, and upgrade a cluster of the previous release under load. Clean

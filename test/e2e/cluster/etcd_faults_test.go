@@ -19,6 +19,8 @@ func cutOffFromEtcd(s *scenario) {
 	victim, others := s.pick()
 	p := s.probeOn(victim)
 	victim.EtcdLink.Cut()
+	s.awaitVerdict(victim, "the lease has been lost .* on broker %d: cannot write to etcd", victim.ID)
+	s.awaitVerdict(others[0], "broker %d has been down", victim.ID)
 	s.awaitNotLeader(p)
 	s.awaitServing(others)
 	victim.EtcdLink.Restore()
@@ -97,6 +99,7 @@ func loseEtcdQuorum(s *scenario) {
 	for _, m := range lost {
 		m.Kill()
 	}
+	s.awaitVerdict(observer, "the lease has been lost .* on brokers 1 to 3: cannot write to etcd")
 	s.awaitNotLeader(p)
 	for _, m := range lost {
 		s.must(m.Start())
@@ -108,6 +111,7 @@ func fillEtcd(s *scenario) {
 	observer, _ := s.pick()
 	p := s.probeOn(observer)
 	s.setSpaceAlarm(etcdserverpb.AlarmRequest_ACTIVATE)
+	s.awaitVerdict(observer, "cannot write to etcd")
 	s.wantNoAck(p.produce("while etcd is full", s.lease))
 	s.setSpaceAlarm(etcdserverpb.AlarmRequest_DEACTIVATE)
 }

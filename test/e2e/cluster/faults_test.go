@@ -44,7 +44,7 @@ var failoverFaults = []fault{
 	{name: "etcd without quorum", inject: loseEtcdQuorum},
 	{name: "etcd full", inject: fillEtcd},
 	{name: "old etcd snapshot restored by mistake", inject: restoreOldSnapshot, soakOnly: true},
-	{name: "store killed", inject: killStore, soakOnly: true},
+	{name: "store killed", inject: killStore},
 	{name: "store paused", inject: pauseStore, soakOnly: true},
 	{name: "store unreliable", inject: disturbStore, soakOnly: true},
 }
@@ -52,6 +52,7 @@ var failoverFaults = []fault{
 // handoverFaults move leaders without fencing a broker.
 var handoverFaults = []fault{
 	{name: "clean stop", inject: stopBroker},
+	{name: "slow uploads", inject: slowUploads},
 	{name: "broker joins and leaves", inject: joinAndLeave},
 	{name: "broker with a short retention joins", inject: joinWithShortRetention},
 	{name: "clean stop of all brokers", inject: stopAllBrokers, soakOnly: true},
@@ -83,6 +84,7 @@ func (s *scenario) run(faults ...fault) {
 			s.t = t
 			f.inject(s)
 			s.awaitHealthy()
+			s.awaitVerdict(s.Nodes[0], "^healthy$")
 		})
 		if s.t = parent; !passed {
 			parent.FailNow()
@@ -116,6 +118,7 @@ func TestHandoverFencesNoBroker(t *testing.T) {
 	s := prepareScenario(t, harness.RunEtcd(t, 1), 5*time.Minute)
 	s.defaultClients = true
 	s.must(s.Grow(brokers))
+	defer s.watchVerdict()()
 	s.startLoad()
 	s.awaitHealthy()
 	s.run(handoverFaults...)

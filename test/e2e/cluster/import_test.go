@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"kaasd/internal/admin"
 	"kaasd/test/harness"
 )
 
@@ -75,6 +77,10 @@ func TestImportKeepsTheMeaningOfQuotas(t *testing.T) {
 	s.must(os.WriteFile(policy, []byte("version: 1\nquotas:\n  - {user: alice, produce: 300KiB, burst: 5s}\n"), 0o600))
 	single := harness.RunSingleNode(t, "--quota-policy-file="+policy)
 	harness.CreateTopic(t, []string{single.Address}, "events", 1, nil)
+	client, err := kgo.NewClient(kgo.SeedBrokers(single.Address))
+	s.must(err)
+	defer client.Close()
+	s.must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte("measured")}).FirstErr())
 	wantImport := func(flags string, code int, pattern string) {
 		t.Helper()
 		args := []string{"cluster", "import", "--data-dir", single.DataDir, "--quota-policy-file", policy, "--http-listen", single.HTTP}
@@ -91,5 +97,20 @@ func TestImportKeepsTheMeaningOfQuotas(t *testing.T) {
 	wantImport("", 2, refusal)
 	wantImport("--quota-scope=broker --dry-run", 0, `^note: cannot ask the node[^\n]*\nwould import`)
 	wantImport("--quota-scope=cluster", 0, "imported cluster")
-	s.must(s.Grow(1))
+	s.must(s.Grow(2))
+	var peaks admin.Peaks
+	s.must(getJSON(s.Node(2).HTTP, "/v1/usage/peaks?brokers=all", &peaks))
+	if len(peaks.Users) != 1 || peaks.Users[0].Name != "ANONYMOUS" {
+		t.Errorf("got the peaks %+v, want those of ANONYMOUS", peaks.Users)
+	}
+
+	// No broker names a model, and one request must reach them all.
+	harness.Run(t, harness.Command(s.Binary, "quota", "set", "--bootstrap-server", s.Node(1).Address, "--client-id", "flood", "produce=50KiB"))
+	s.eventually(func() error {
+		var quotas admin.Quotas
+		if err := getJSON(s.Node(2).HTTP, "/v1/quotas?client_id=flood", &quotas); err != nil || len(quotas.Entities) != 1 {
+			return fmt.Errorf("got the quotas %+v and error %v on broker 2, want that of flood", quotas.Entities, err)
+		}
+		return nil
+	})
 }

@@ -76,6 +76,7 @@ func refuseRequests(match func(*http.Request) bool, nodes ...*harness.Node) (all
 func failUploads(s *scenario) {
 	victim, others := s.pick()
 	allow := refuseRequests(func(r *http.Request) bool { return r.Method == http.MethodPut }, victim)
+	s.awaitVerdict(victim, "on broker %d: .*bucket", victim.ID)
 	s.awaitServing(others)
 	allow()
 }
@@ -84,9 +85,26 @@ func killStore(s *scenario) {
 	observer, _ := s.pick()
 	p := s.probeOn(observer)
 	s.MinIO.Kill()
+	s.awaitVerdict(observer, "^writes have stalled .* on brokers 1 to 3: cannot reach the bucket")
 	s.wantNoAck(p.produce(tooLargeToCopy("while the store is down"), time.Second))
 	s.sleepUpTo(3 * s.lease)
 	s.must(s.MinIO.Start())
+}
+
+// slowUploads stays below the time after which commits count as stalled.
+func slowUploads(s *scenario) {
+	for _, n := range s.Nodes {
+		n.Store.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if r.Method == http.MethodPut {
+				time.Sleep(time.Second)
+			}
+			store.ServeHTTP(w, r)
+		})
+	}
+	time.Sleep(5 * time.Second)
+	for _, n := range s.Nodes {
+		n.Store.Intercept(nil)
+	}
 }
 
 func pauseStore(s *scenario) {

@@ -33,6 +33,10 @@ func TestClusterUIAndDashboard(t *testing.T) {
 	browser.check(t, "afterHandover")
 	checkDashboard(t, "kaasd-cluster.json", b)
 
+	must(t, c.Node(2).Start())
+	c.Node(2).Kill()
+	browser.check(t, "afterCrash")
+
 	producer.Close()
 	c.Etcd.Members[0].Kill()
 	browser.check(t, "withoutEtcd")

@@ -14,7 +14,7 @@ export const MAX_TENANTS = "2000";
 export const DIRECTIONS = ["produce", "fetch"];
 
 /** The endpoints that combine the brokers of a cluster. */
-const COMBINED = new Set(["usage", "bottlenecks", "policy", "tenants", "history", "topics", "groups", "connections", "quotas/review"]);
+const COMBINED = new Set(["health", "usage", "bottlenecks", "policy", "tenants", "history", "topics", "groups", "connections", "quotas/review"]);
 
 /** The broker has rejected a parameter. The message names it. */
 export class BadRequest extends Error {}
@@ -49,8 +49,9 @@ export async function getBottlenecks({ usage }) {
 
 /** @returns {Promise<Snapshot>} */
 export async function loadSnapshot() {
-  const [status, usage, byTenant, policy, { tenants }, ready] = await Promise.all([
+  const [status, health, usage, byTenant, policy, { tenants }, ready] = await Promise.all([
     get("status"),
+    get("health"),
     get("usage", { group: "application", limit: ROWS }),
     get("usage", { group: "tenant", limit: ROWS }),
     get("policy"),
@@ -58,5 +59,5 @@ export async function loadSnapshot() {
     request("readyz"),
   ]);
   const checks = await ready.text();
-  return { status, usage, byTenant, policy, holders: tenants, notReady: ready.ok ? "" : checks.replace("not ready:", "Failed checks:").trim() };
+  return { status, health, usage, byTenant, policy, holders: tenants, notReady: ready.ok ? "" : checks.replace("not ready:", "Failed checks:").trim() };
 }

@@ -44,19 +44,23 @@ export function watchedFiles({ credentials, policy, tenants_file, certificates, 
   return Object.entries(files).flatMap(([kind, file]) => (file ? [{ kind, ...file }] : []));
 }
 
+/** @param {NonNullable<Status["data"]["disk"]>} disk */
+const freeSpace = (disk) => `${bytes(disk.free_bytes)} is free. Writes are rejected below ${bytes(disk.reserve_bytes)} (log.disk.reserve).`;
+
+/** @param {Snapshot} snapshot */
+function verdictBanner({ health: { text, faults }, status: { data } }) {
+  const remedies = faults.flatMap(({ kind }) => {
+    if (kind === "disk_full" && data.disk) return [freeSpace(data.disk)];
+    return kind === "offline" ? ["Clients get KAFKA_STORAGE_ERROR. Repair the disk, and restart the broker."] : [];
+  });
+  return faults.length > 0 && banner("bad", `${text[0].toUpperCase()}${text.slice(1)}.`, remedies.join(" "));
+}
+
 /** @param {Status} status */
 function diskBanner({ data: { disk } }) {
   if (!disk) return null;
   const writable = disk.free_bytes - disk.reserve_bytes;
-  const text = `${bytes(disk.free_bytes)} is free. Writes are rejected below ${bytes(disk.reserve_bytes)} (log.disk.reserve).`;
-  if (writable <= 0) return banner("bad", "The disk is full.", text);
-  return writable < MIN_WRITABLE * disk.total_bytes && banner("warn", "The disk is almost full.", text);
-}
-
-/** @param {Status} status */
-function offlineBanner({ counts: { offline_logs: logs = 0 } }) {
-  const title = `${plural(logs, "partition")} ${logs === 1 ? "is" : "are"} offline.`;
-  return logs > 0 && banner("bad", title, "Clients get KAFKA_STORAGE_ERROR. The log has the cause. Repair the disk, and restart the broker.");
+  return writable > 0 && writable < MIN_WRITABLE * disk.total_bytes && banner("warn", "The disk is almost full.", freeSpace(disk));
 }
 
 /** @param {Status} status */
@@ -104,9 +108,9 @@ export function banners(snapshot, view) {
   const listsRejections = view === "clients" || view === "tenant";
   const inactive = status.counts.inactive_quotas ?? 0;
   return [
+    verdictBanner(snapshot),
     notReady && banner("bad", "The broker is not ready.", notReady),
     ...(usage.brokers?.missing ?? []).map(({ id, reason }) => banner("warn", `Node ${id} is missing from these figures:`, reason)),
-    offlineBanner(status),
     diskBanner(status),
     fullBanner(snapshot),
     rejected > 0 && !listsRejections && rejectionBanner(rejected),

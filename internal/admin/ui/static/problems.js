@@ -90,8 +90,8 @@ export async function throttledEntries(members, snapshot) {
  * @param {Record<string, string>} members the parameters that select the clients
  * @param {Snapshot} snapshot
  */
-export async function waitingEntries(members, { status }) {
+export async function waitingEntries(members, snapshot) {
   const { rows, more, matched } = await applications({ ...members, waiting: "true" });
-  const entries = rows.map((c) => c.waiting && entry({ ...c, rejected: undefined, throttled_share: 0 }, [explainWait(c.waiting, c.throttled_share, status)]));
+  const entries = rows.map((c) => c.waiting && entry({ ...c, rejected: undefined, throttled_share: 0 }, [explainWait(c.waiting, c.throttled_share, snapshot)]));
   return { entries: [...entries, ...more], matched };
 }

@@ -38,7 +38,7 @@ const (
 // listings are the endpoints under /v1 that need no parameter.
 var listings = []string{
 	"status", "quotas", "quotas/review", "usage", "usage/peaks", "bottlenecks", "policy", "tenants", "history",
-	"connections", "users", "topics", "groups", "cluster",
+	"connections", "users", "topics", "groups", "cluster", "health",
 }
 
 // Options names the sources of a bundle.

@@ -30,6 +30,14 @@ func rejectedRows(applications []report.ClientUsage) (rows []RejectedRow) {
 	return rows
 }
 
+// faultLines has the verdict, if something is wrong with the brokers.
+func (r Report) faultLines() []string {
+	if !r.Health.IsBad() {
+		return nil
+	}
+	return []string{output.Printable(r.Health.Text)}
+}
+
 // problemLines says who is rejected, who uses up a shared limit, and what helps against a wait for syncs.
 func (r Report) problemLines() (lines []string) {
 	for _, row := range r.Rejected[:min(len(r.Rejected), maxProblems)] {
@@ -51,7 +59,8 @@ func (r Report) problemLines() (lines []string) {
 		}
 		lines = append(lines, line+". To limit it:", "  "+output.Printable(h.Command))
 	}
-	if slices.ContainsFunc(r.Clients, func(c Row) bool { return c.Waiting.NeedsSyncRemedy(c.clientThrottled) }) {
+	waitsForSync := slices.ContainsFunc(r.Clients, func(c Row) bool { return c.Waiting.NeedsSyncRemedy(c.clientThrottled) })
+	if waitsForSync && !r.Health.IsBad() {
 		lines = append(lines, "sync: "+turns.SyncRemedy(r.Status.Clustered))
 	}
 	return lines

@@ -14,7 +14,7 @@ import (
 // Lines formats the problems and the tables that have rows, within width characters if possible.
 func (r Report) Lines(width int) []string {
 	r.dropRepeatedQuotas()
-	return joinSections(r.problemLines(), r.tableLines(width))
+	return joinSections(r.faultLines(), r.problemLines(), r.tableLines(width))
 }
 
 // dropRepeatedQuotas removes each row of QUOTA that only repeats one row of USAGE. The quota of several rows stays,
@@ -79,7 +79,7 @@ func (v *view) render(width, height int) []string {
 	lines := make([]string, max(height, 3))
 	if v.last != nil {
 		report := v.report()
-		var notes []string
+		notes := wrap(report.faultLines(), width)
 		for _, w := range report.Warnings() {
 			notes = append(notes, "warning: "+output.Printable(w))
 		}

@@ -4,6 +4,7 @@ package top
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/health"
 	"kaasd/internal/quota/report"
 )
 
@@ -39,6 +41,7 @@ type Report struct {
 	Rows    []Row           `json:"rows"` // quotas of entities
 	Version string          `json:"version"`
 
+	Health      health.Verdict      `json:"health,omitzero"` // of the whole cluster
 	Rejected    []RejectedRow       `json:"rejected,omitempty"`
 	Bottlenecks []report.Bottleneck `json:"bottlenecks,omitempty"`
 
@@ -67,13 +70,14 @@ func (v *view) report() Report {
 		Tenants: tenantRows(v.last.tenants.Tenants, v.last.policy.Pools, v.Limit), Brokers: v.last.usage.Brokers,
 		Rows: v.visible(v.rows), Clients: v.visible(clientRows(v.last.usage.Clients, report.Grouping(v.Group))),
 		Shared:   v.visible(sharedRows(v.last.policy.PolicyStatus)),
-		Rejected: rejectedRows(v.last.rejected.Clients), Bottlenecks: v.last.bottlenecks.Bottlenecks,
+		Rejected: rejectedRows(v.last.rejected.Clients), Bottlenecks: v.last.bottlenecks.Bottlenecks, Health: v.last.health.Verdict,
 	}
 }
 
 // sample is the broker's state at one time.
 type sample struct {
 	status  admin.Status
+	health  admin.Health
 	quotas  admin.Quotas
 	usage   admin.Usage
 	policy  admin.Policy
@@ -99,6 +103,10 @@ func (v *view) query() query { return query{v.Options, v.filter} }
 
 func fetchSample(ctx context.Context, h *client.HTTP, q query) (s sample, err error) {
 	if _, err := h.GetJSON(ctx, "/v1/status", &s.status); err != nil {
+		return s, err
+	}
+	// A broker that a rolling upgrade has not reached has no verdict.
+	if _, err := h.GetJSON(ctx, admin.HealthPath, &s.health); err != nil && !errors.Is(err, client.ErrNotFound) {
 		return s, err
 	}
 	listing := "limit=" + strconv.Itoa(q.Limit)

@@ -41,6 +41,11 @@ export async function afterHandover(page) {
   await shows(page, "#cluster-brokers tr", /^Node 1 controller live .* 4 4$/);
 }
 
+export async function afterCrash(page) {
+  await shows(page, "#banners", /^Broker 2 has been down for /);
+  await shows(page, "#cluster-brokers tr", /^Node 2 down /);
+}
+
 export async function withoutEtcd(page) {
   await shows(page, "#cluster-stats", /No lease ?this view may be outdated/);
   await shows(page, "#banners", /not ready/);

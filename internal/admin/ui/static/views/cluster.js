@@ -1,6 +1,6 @@
-// The live brokers of a cluster and the owner of each partition.
+// The brokers of a cluster and the owner of each partition.
 
-/** @import { Cluster, Log, Snapshot } from "../schema.js" */
+/** @import { Cluster, ClusterBroker, Health, Log, Snapshot } from "../schema.js" */
 /** @import { Column, Tone } from "../widgets.js" */
 import { get, ROWS } from "../api.js";
 import { byId, render, valueOf } from "../dom.js";
@@ -33,12 +33,12 @@ export function showClusterScope({ status, usage }, view) {
 }
 
 /** @param {Snapshot} snapshot */
-export async function showCluster({ status }) {
+export async function showCluster({ status, health }) {
   if (!status.clustered) return location.replace("#/broker");
   const cluster = await get("cluster", { search: valueOf("log-search"), limit: ROWS });
   const { logs, matched } = cluster;
   render("cluster-stats", ...stats(cluster));
-  render("cluster-brokers", brokerTable(cluster));
+  render("cluster-brokers", brokerTable(cluster, health));
   render("log-count", rowCount(logs.length, matched));
   render("log-table", matched > 0 ? table(logs, logColumns, (l) => `${l.topic}/${l.partition}`) : empty("No topic matches", "Try fewer words."));
 }
@@ -53,15 +53,23 @@ function stats({ brokers, counts, serving, node_id }) {
   ];
 }
 
-/** @param {Cluster} cluster */
-function brokerTable({ brokers, as_of }) {
-  return table(brokers, [
-    { title: "Node", cell: (b) => [strong(`Node ${b.id}`), b.controller && small("controller")] },
-    { title: "State", cell: (b) => (b.leaving ? badge("leaving", "warn") : badge("live", "good")) },
-    { title: "Listeners", cell: (b) => b.listeners.map((l) => small(l)) },
-    { title: "Version", cell: (b) => b.version },
-    { title: "Uptime", cell: (b) => elapsed(b.started, as_of) },
-    { title: "Partitions", number: true, cell: (b) => count(b.partitions) },
-    { title: "Shards", number: true, cell: (b) => count(b.shards) },
+/**
+ * @param {Cluster} cluster
+ * @param {Health} health
+ */
+function brokerTable({ brokers, as_of }, { faults }) {
+  const down = faults.flatMap((f) => (f.kind === "down" ? (f.brokers ?? []) : []));
+  /** @type {{id: number, live?: ClusterBroker}[]} */
+  const rows = [...brokers.map((live) => ({ id: live.id, live })), ...down.map((id) => ({ id }))];
+  /** @param {ClusterBroker} b */
+  const state = (b) => (b.leaving ? badge("leaving", "warn") : badge("live", "good"));
+  return table(rows, [
+    { title: "Node", cell: ({ id, live }) => [strong(`Node ${id}`), live?.controller && small("controller")] },
+    { title: "State", cell: ({ live }) => (live ? state(live) : badge("down", "bad")) },
+    { title: "Listeners", cell: ({ live }) => live?.listeners.map((l) => small(l)) ?? dim("-") },
+    { title: "Version", cell: ({ live }) => live?.version ?? dim("-") },
+    { title: "Uptime", cell: ({ live }) => (live ? elapsed(live.started, as_of) : dim("-")) },
+    { title: "Partitions", number: true, cell: ({ live }) => count(live?.partitions ?? 0) },
+    { title: "Shards", number: true, cell: ({ live }) => count(live?.shards ?? 0) },
   ]);
 }

@@ -64,7 +64,7 @@ async function adviceList(client, snapshot) {
   const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, snapshot, bottlenecks)));
   if (client.waiting) {
     const position = client.throttled_share > 0 ? advice.length : 0;
-    advice.splice(position, 0, [explainWait(client.waiting, client.throttled_share, snapshot.status)]);
+    advice.splice(position, 0, [explainWait(client.waiting, client.throttled_share, snapshot)]);
   }
   if (client.rejected) advice.unshift(await explainRejection(client, snapshot));
   return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
