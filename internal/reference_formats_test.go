@@ -106,7 +106,7 @@ func (w keyWriter) allowed(s *schema) string {
 	}
 	var values, sentences []string
 	for _, choice := range choices {
-		if value := fmt.Sprintf("`%v`", choice); !slices.Contains(values, value) {
+		if value := fmt.Sprintf("`%v`", choice); choice != nil && !slices.Contains(values, value) {
 			values = append(values, value)
 		}
 	}

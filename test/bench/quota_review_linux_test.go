@@ -84,6 +84,27 @@ func reviewQuotas(b *testing.B, memoryLimit string) {
 	b.ReportMetric(float64(u.Resident-u.Anonymous)/(1<<20), "binary-MiB") // which the commands share with the broker
 }
 
+// BenchmarkQuotaReload reports the broker's CPU time for a reload that changes the quotas of 50,000 users.
+func BenchmarkQuotaReload(b *testing.B) {
+	file, reloads := filepath.Join(b.TempDir(), "credentials.json"), 0
+	write := func() {
+		writeReviewedUsers(b, file, fmt.Sprintf(`,"quotas":{"producerByteRate":%d,"consumerByteRate":%[1]d}`, 1<<20+reloads))
+	}
+	write()
+	broker := harness.RunWithUsers(b, 0, []string{harness.Operator}, "--credentials-file", file, "--memory-limit", "2GiB")
+	before, err := broker.Usage()
+	check(b, err)
+	for b.Loop() {
+		reloads++
+		write()
+		check(b, broker.WaitUntil(func() bool { return strings.Count(broker.Output(), "credentials reloaded") >= reloads }))
+	}
+	after, err := broker.Usage()
+	check(b, err)
+	b.ReportMetric((after.CPU-before.CPU).Seconds()/float64(reloads), "cpu-s/reload")
+	b.ReportMetric(0, "ns/op")
+}
+
 // writeReviewedUsers gives each entry a SCRAM credential for its size, and a password for a cheap login.
 func writeReviewedUsers(b *testing.B, path, quotas string) {
 	f, err := os.Create(path + ".next")
