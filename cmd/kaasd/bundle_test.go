@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,7 +139,8 @@ func TestBundleHasEveryListing(t *testing.T) {
 	}
 	for _, route := range routes {
 		name := strings.ReplaceAll(route[1], "/", "-") + ".json"
-		want := name != "quotas-resolve.json" && name != "cluster.json" // these need a client and a cluster
+		needsInput := []string{"quotas/resolve", "quotas/effects", "quotas/review-draft", "quotas/forecast"}
+		want := !slices.Contains(needsInput, route[1]) && name != "cluster.json"
 		if got := strings.Contains(content, `"`+name+`"`); got != want {
 			t.Errorf("the bundle lists %s: got %t, want %t", name, got, want)
 		}

@@ -66,6 +66,7 @@ func scriptParams(t *testing.T) testscript.Params {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		UpdateScripts:       *rewrite,
+		ContinueOnError:     *rewrite,
 		Cmds:                cmds,
 		Setup: func(e *testscript.Env) error {
 			e.Values[stateKey{}] = &scriptState{}

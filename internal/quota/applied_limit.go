@@ -66,6 +66,7 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 		a := report.AppliedLimit{
 			Quota: k.String(), Scope: report.ScopeBroker, Limit: total.rate * total.entryFraction(userWeight), Total: total.rate,
 			Mode: report.ModeName(total.observe), Source: s.sourceOfTotal(k), SharedBy: members,
+			PerUser: m.pool != nil && !m.pool.hasShare(),
 		}
 		if t := s.tenantOf(user, m.pool); t != nil {
 			a.Limit = t.shares[k].current

@@ -99,7 +99,7 @@ func TestThrottledDayShowsNeitherVerdict(t *testing.T) {
 		c := e.Client("a", "app")
 		c.Mute(c.Charge(model.Produce, 1<<20, time.Now())).Done()
 		c.Charge(model.Fetch, 1000, time.Now())
-		wantPrefix(t, "too low", forecastOf(t, e, monthOf(e), "user=a", 1), `close: it was throttled on 1 day, which hid its demand$`)
+		wantPrefix(t, "too low", forecastOf(t, e, monthOf(e), "user=a", 1), `close: it was throttled on 1 day, which hid its demand; a day without a throttle will show it$`)
 		if f := monthOf(e).Of(peaks.Users, "a").Forecast(model.Fetch, 2000, time.Second); f.Verdict != peaks.Fits {
 			t.Errorf("the other direction: got %q", f)
 		}

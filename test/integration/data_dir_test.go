@@ -223,8 +223,8 @@ func TestStartFinishesAnInterruptedDeletion(t *testing.T) {
 func TestDeletedLogThatWasPutBackIsSetAside(t *testing.T) {
 	t.Parallel()
 	d := newDataDir(t)
-	files := d.files("orders-0")
 	d.run("cp -a orders-0 earlier")
+	files := d.files("earlier")
 	d.deleteTopic("orders")
 	d.stop()
 	d.run("mv earlier orders-0")

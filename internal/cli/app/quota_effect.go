@@ -136,7 +136,9 @@ func EffectNotes(e report.Effect, named []string, source string) (notes []string
 		case q.After.Limit == nil && hidden.HiddenBy == report.ByOverride:
 			notes = append(notes, fmt.Sprintf("warning: %s has no %s limit, because the override hides %s; to restore it, run: %s",
 				entity, key.Short, what, unset))
-		case isWritten && (hidden.HiddenBy == report.ByOverride || hidden.HiddenBy == report.ByExpiringValue):
+		case isWritten && hidden.HiddenBy == report.ByExpiringValue: // the line of the change says what follows it
+		case isWritten && sameLimit(&hidden, q.After.Value()):
+		case isWritten && hidden.HiddenBy == report.ByOverride:
 			notes = append(notes, fmt.Sprintf("warning: %s hides %s %s; to remove it, run: %s", hidden.HiddenBy, key.Short, what, unset))
 		case isWritten:
 			notes = append(notes, fmt.Sprintf("warning: %s hides %s %s", DescribeLevel(hidden.HiddenBy), key.Short, what))

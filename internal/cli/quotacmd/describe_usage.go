@@ -28,8 +28,8 @@ import (
 )
 
 const usageHelp = `With --usage, each login has a row for each of its quotas on a byte rate, from
-what the brokers have measured in up to 31 days. That uses the HTTP endpoint,
-and needs no Kafka login. --user selects one login.
+what the brokers have measured in up to 31 days. That uses the HTTP endpoint.
+With --http it needs no Kafka login. --user selects one login.
 
   LIMIT      its quota; a quota for one of its client IDs has another row
   PEAK       its highest rate, as a moving average of 60 s

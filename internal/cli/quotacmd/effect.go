@@ -84,16 +84,26 @@ func ownValues(e report.Effect) clientquota.Values {
 	return values
 }
 
-// withoutForecasts returns a copy of e, which may be nil.
-func withoutForecasts(e *report.Effect) *report.Effect {
+// printImported is printAlteration for one of many changes. It leaves out the forecasts, and the keys that
+// only another change affects. If the limit is not the entity's own, a remark names the value that goes.
+func (t *quotaTarget) printImported(w io.Writer, alt clientquota.Alteration, e *report.Effect, dryRun bool) {
 	if e == nil {
-		return nil
+		printAlteration(w, alt, nil, dryRun, nil)
+		return
 	}
-	bare := *e
-	bare.Quotas = report.Each(e.Quotas, func(q report.QuotaEffect) report.QuotaEffect {
-		return report.QuotaEffect{Before: q.Before, After: q.After}
-	})
-	return &bare
+	own, remarks := *e, map[string]string{}
+	own.Quotas = nil
+	for _, q := range e.Quotas {
+		key, _ := clientquota.Lookup(q.After.Quota)
+		i := slices.IndexFunc(alt.Changes, func(c clientquota.Change) bool { return c.Key == key.Name })
+		if i >= 0 || t.userModel() {
+			own.Quotas = append(own.Quotas, report.QuotaEffect{Before: q.Before, After: q.After})
+		}
+		if v := q.Before.Value(); i >= 0 && alt.Changes[i].Old != nil && v != nil && !e.IsOwn(*v) {
+			remarks[key.Name] = "drops its own " + key.Format(*alt.Changes[i].Old)
+		}
+	}
+	printAlteration(w, alt, &own, dryRun, remarks)
 }
 
 // summarizeForecasts counts the verdicts of the byte rates that the alterations set, and names some that throttle.

@@ -22,6 +22,10 @@ const (
 	// show this, and pacedRequests how many are recent.
 	pacedShare    = 0.4
 	pacedRequests = 16
+	// Java and franz-go have at most five requests in flight, and meanwhile collect records in their batches. So they
+	// keep up until those are full. fullBatch is half of Java's default batch.size.
+	batchingPeak = 5
+	fullBatch    = 8 << 10
 )
 
 // inFlight follows the responses of a connection that await a sync.
@@ -37,7 +41,7 @@ type inFlight struct {
 
 // add counts a request that has arrived at a time. It returns for how long a sync has held that request back,
 // and until when.
-func (f *inFlight) add(at time.Time) (wait time.Duration, end time.Time) {
+func (f *inFlight) add(at time.Time, largestBatch int) (wait time.Duration, end time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.now++
@@ -59,7 +63,7 @@ func (f *inFlight) add(at time.Time) (wait time.Duration, end time.Time) {
 		f.paced += 1.0 / pacedRequests
 	}
 	f.gap, f.period = gap, period
-	if gap > min(wait, maxSyncGap) || f.paced > pacedShare {
+	if gap > min(wait, maxSyncGap) || f.paced > pacedShare || f.peak >= batchingPeak && largestBatch < fullBatch {
 		return 0, end
 	}
 	return wait, end
@@ -81,8 +85,8 @@ type SyncWaiter struct{ inFlight *inFlight }
 
 // SyncWaiter shows the request's tenant and client as having waited for a sync, if one has held the request back.
 // Unless the connection closes, the caller must call During once.
-func (c *Call) SyncWaiter() SyncWaiter {
-	if wait, end := c.inFlight.add(c.Now); wait > 0 {
+func (c *Call) SyncWaiter(largestBatch int) SyncWaiter {
+	if wait, end := c.inFlight.add(c.Now, largestBatch); wait > 0 {
 		c.holding.Load().AddWait(turns.ForSync, wait, end)
 		c.Quotas().AddWait(turns.ForSync, wait, end)
 	}

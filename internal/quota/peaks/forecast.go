@@ -27,7 +27,7 @@ var worstFirst = []string{Throttles, Close, Unknown, Fits}
 type Forecast struct {
 	Verdict        string  `json:"verdict"`
 	Days           int     `json:"days"`             // on which it would have throttled
-	MinWaitSeconds float64 `json:"min_wait_seconds"` // some request would have waited that long
+	MinWaitSeconds float64 `json:"min_wait_seconds"` // the client would have fallen that far behind
 	FitsFrom       float64 `json:"fits_from"`        // with the same burst; 0 if no rate is known to fit
 	// Use is the peak that the rate must cover, divided by the rate.
 	Use             float64 `json:"use,omitempty"`
@@ -120,7 +120,7 @@ func describeThrottledDays(throttled, others int, othersFit bool) string {
 	text := "it was throttled on " + countDays(throttled) + ", which hid its demand"
 	switch {
 	case others == 0:
-		return text
+		return text + "; a day without a throttle will show it"
 	case othersFit:
 		return text + "; the other days fit"
 	}

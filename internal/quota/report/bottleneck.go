@@ -84,12 +84,15 @@ func (l *AppliedLimit) is(other *AppliedLimit) bool {
 
 // usersOf returns the applications that are charged to l, which throttles one of them.
 func usersOf(l *AppliedLimit, throttled *ClientUsage, applications []ClientUsage) (users []*ClientUsage) {
-	ofTenant := l.Scope == ScopePool || l.Scope == ScopeBroker
+	ofTenant, tenant := l.Scope == ScopePool || l.Scope == ScopeBroker, PerTenant
+	if l.PerUser {
+		tenant = PerUser
+	}
 	for i := range applications {
 		c := &applications[i]
 		t := c.Traffic(l.Quota)
 		// A row shows only its tightest limit, but a tenant's limit covers all its clients.
-		isMember := ofTenant && !c.Exempt && PerTenant.key(c) == PerTenant.key(throttled)
+		isMember := ofTenant && !c.Exempt && tenant.key(c) == tenant.key(throttled)
 		isActive := t.Rate > 0 || t.ThrottledShare > 0
 		if isActive && (isMember || l.is(t.Limit)) {
 			users = append(users, c)

@@ -47,6 +47,10 @@ func TestBottlenecksNameTheHeaviestApplication(t *testing.T) {
 		{"a user's only application", false, []ClientUsage{producer("", "a", "web", 20, userLimit, 1)}, nil},
 		{"a pool's only active application", false, []ClientUsage{cart, producer("shop", "a", "idle", 0, shopLimit, 0)},
 			[]string{"pool 1 cart 100% "}},
+		{"the own share of a member of an observed pool", true, []ClientUsage{
+			producer("tried", "a", "web", 1, &AppliedLimit{Quota: "produce", Scope: ScopeBroker, Limit: mib, SharedBy: "a", PerUser: true}, 1),
+			producer("tried", "b", "id", 3, ownLimit, 1),
+		}, []string{"broker 1 web 100% "}},
 		{"no throttle", false, []ClientUsage{producer("shop", "a", "web", 19, shopLimit, 0)}, nil},
 		{"most throttled first", false, []ClientUsage{cart, producer("", "b", "x", 1, topicLimit, 0.8), producer("", "c", "y", 9, topicLimit, 0.8)},
 			[]string{"topic 2 y 90% kaasd quota set --user c --client-id y produce=8MiB", "pool 1 cart 100% "}},

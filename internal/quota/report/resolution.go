@@ -22,6 +22,7 @@ type AppliedLimit struct {
 
 	// In a row of several clients or brokers: each has its own limit.
 	PerClient    bool    `json:"per_client,omitempty"`
+	PerUser      bool    `json:"per_user,omitempty"` // a share of the broker total that a member of a pool has for itself
 	PerBroker    bool    `json:"per_broker,omitempty"`
 	BurstSeconds float64 `json:"burst_seconds,omitempty"` // unless it is the default
 
@@ -110,7 +111,7 @@ type Value struct {
 	HiddenBy       string  `json:"hidden_by,omitempty"`        // a level, a file, or one of the constants below
 }
 
-// The values of HiddenBy that kaasd quota unset can remove.
+// The values of HiddenBy for what the Kafka API has set.
 const (
 	ByOverride      = "the override"
 	ByExpiringValue = "the expiring value"

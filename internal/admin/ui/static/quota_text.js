@@ -7,10 +7,16 @@ import { badge, dim, name } from "./widgets.js";
 export const SOURCES = { override: "Kafka API", base: "credentials file", policy: "policy file" };
 
 /** @type {Record<Verdict, [string, Tone]>} */
-const VERDICTS = { fits: ["Fits", "good"], close: ["Close", "warn"], throttles: ["Throttles", "bad"], unknown: ["Unknown", ""] };
+const VERDICTS = { fits: ["Fits", "good"], close: ["Close call", "warn"], throttles: ["Throttles", "bad"], unknown: ["Unknown", ""] };
 
 /** @param {{verdict: Verdict}} forecast */
 export const forecastBadge = ({ verdict }) => badge(...VERDICTS[verdict]);
+
+/**
+ * Returns the words that follow the badge, which has said the verdict.
+ * @param {{verdict: Verdict, text?: string}} forecast
+ */
+export const forecastText = ({ verdict, text = "" }) => text.replace(`${verdict}: `, (lead, at) => (at === 0 ? "" : lead));
 
 /**
  * @param {Entity} entity

@@ -12,7 +12,7 @@ export async function month(page) {
   await openView(page, "Quotas");
   assert.deepEqual((await page.locator("nav a").allInnerTexts()).slice(0, 2), ["Clients", "Quotas"]);
   await shows(page, ROW, /^billing produce 1 MiB\/s observed credentials file .* Throttles would have throttled on 3\d of 32 days, for 2\d s or more; .* Untried -$/);
-  await shows(page, ROW, /^checkout produce 1000 KiB\/s credentials file .* Close .* the other days fit 1\d days ago$/);
+  await shows(page, ROW, /^checkout produce 1000 KiB\/s credentials file .* Close call .* the other days fit 1\d days ago$/);
   await shows(page, ROW, /^search fetch 8 MiB\/s credentials file .* Fits would have fitted, measured for 3\dd/);
   await shows(page, ROW, /^offline - none - No traffic -$/);
   assert.deepEqual((await page.locator(`${ROW} a`).allInnerTexts()).slice(0, 3), ["billing", "checkout", "search"]);
@@ -44,7 +44,7 @@ export async function tryWithTheKeyboard(page) {
   const before = await line();
 
   await page.keyboard.type("20MiB");
-  await shows(page, "#quota-forecast", /^20 MiB\/s with a burst of 1 s Close .*; 2\d[.\d]* MiB\/s would have fitted/);
+  await shows(page, "#quota-forecast", /^20 MiB\/s with a burst of 1 s Close call .*; 2\d[.\d]* MiB\/s would have fitted/);
   assert.ok(before > 0 && (await line()) > before + 50, "the line has not moved up");
 
   await press("ControlOrMeta+a");

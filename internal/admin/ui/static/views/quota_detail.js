@@ -6,7 +6,7 @@ import { fileCommand, quotaCommand, unsetCommand } from "../commands.js";
 import { byId, h, render, valueOf } from "../dom.js";
 import { exactBytes, exactRate, policyFile, quotaArgument } from "../format.js";
 import { MonthChart } from "../month_chart.js";
-import { describeOrigin, entityName, forecastBadge } from "../quota_text.js";
+import { describeOrigin, entityName, forecastBadge, forecastText } from "../quota_text.js";
 import { command, dim, hint, name, small, strong, table } from "../widgets.js";
 
 const chart = new MonthChart("quota-chart");
@@ -61,7 +61,7 @@ function describeForecast({ rate, burst_seconds, per_broker, forecast }) {
   ]);
   return [
     h("header", {}, strong(exactRate(rate), burst), forecastBadge(forecast)),
-    h("p", {}, forecast.text),
+    h("p", {}, forecastText(forecast)),
     forecast.verdict === "close" && !forecast.reason && hint("The peaks cannot decide. Choose the rate that fits, or observe this one for a week."),
     names.length > 0 && worst,
   ];

@@ -7,7 +7,7 @@ import { byId, h, render, valueOf } from "../dom.js";
 import { bytes, elapsed, exactRate, rate } from "../format.js";
 import { entityKey, quotaLink, route } from "../links.js";
 import { monthBars } from "../month_chart.js";
-import { describeOrigin, entityName, forecastBadge } from "../quota_text.js";
+import { describeOrigin, entityName, forecastBadge, forecastText } from "../quota_text.js";
 import { describeEnd } from "../raise_quota.js";
 import { dim, empty, rowCount, small, strong, table } from "../widgets.js";
 import { showQuotaDetail } from "./quota_detail.js";
@@ -26,7 +26,7 @@ const columns = [
   { title: "Quota", cell: (row) => row.direction ?? dim("-") },
   { title: "Limit", cell: limitCell },
   { title: "Month", cell: ({ rate }) => rate?.chart && monthBars(rate.chart, (rate.enforced ?? rate.observed)?.limit) },
-  { title: "Peak", number: true, cell: (row) => (row.rate?.peak ? rate(row.rate.peak) : dim("-")) },
+  { title: "Peak of 60 s", number: true, cell: (row) => (row.rate?.peak ? rate(row.rate.peak) : dim("-")) },
   { title: "Forecast", cell: forecastCell },
   { title: "Last throttle", number: true, cell: ({ rate, review }) => (rate?.last_throttled_at ? `${elapsed(rate.last_throttled_at, review.as_of)} ago` : dim("-")) },
 ];
@@ -51,7 +51,7 @@ function limitCell({ rate, review }) {
 /** @param {Row} row */
 function forecastCell({ rate, review }) {
   const limits = [rate?.enforced, rate?.observed].flatMap((limit) => limit ?? []);
-  const cells = limits.map(({ forecast }) => h("div", { class: "forecast" }, forecastBadge(forecast), small(forecast.text)));
+  const cells = limits.map(({ forecast }) => h("div", { class: "forecast" }, forecastBadge(forecast), small(forecastText(forecast))));
   if (rate?.observed) {
     const { tried_since: since } = rate.observed;
     const excess = rate.observed_excess_bytes ? `Excess of ${bytes(rate.observed_excess_bytes)}` : "No excess";
