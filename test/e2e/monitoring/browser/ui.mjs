@@ -217,11 +217,12 @@ export async function brokerBackWithFullDisk(page) {
   await shows(page, "#banners", /^Writes have been rejected for \w+: the disk is full.*\(log.disk.reserve\).$/);
 }
 
-/** A test cannot fill the disk, so this step edits the broker's response. */
+/** A test cannot fill the disk, so this step edits the broker's responses. */
 export async function fillingDisk(page) {
   const json = await (await page.waitForResponse(/v1\/status/)).json();
   json.data.disk = { total_bytes: 100 << 20, free_bytes: 12 << 20, reserve_bytes: 4 << 20 };
   await page.route(/v1\/status/, (route) => route.fulfill({ json }));
+  await page.route(/v1\/health/, (route) => route.fulfill({ json: { text: "healthy", faults: [] } }));
   await shows(page, "#banners", /^The disk is almost full. 12 MiB is free/);
 }
 
