@@ -27,14 +27,15 @@ const reviewedUsers = 50_000
 // quota describe --usage, for 50,000 users that have all produced and fetched. measured-users is how many of their
 // peaks fit into the broker's memory.
 //
-// Measured with a memory limit of 256 MiB, on 2 cores of an AMD EPYC that also ran other tests:
+// Measured with a memory limit of 256 MiB, on 2 cores of an Intel Xeon at 2 GHz:
 //
 //	command           time   memory
-//	suggest           0.1 s  58 MiB
-//	suggest --file    1.3 s  193 MiB
-//	describe --usage  0.8 s  111 MiB
+//	suggest           1.6 s  103 MiB
+//	suggest --file    4.1 s  289 MiB
+//	describe --usage  4.6 s  152 MiB
 //
-// The broker took up to 169 MiB, and kept the peaks of 8,832 users. Each figure includes up to 36 MiB of the binary.
+// The broker took up to 203 MiB, and kept one day's peaks of 32,336 users. Each figure includes up to 34 MiB of the
+// binary. Most of the broker's time for describe --usage goes into JSON, which it encodes twice to reserve its memory.
 func BenchmarkQuotaReview(b *testing.B) {
 	for _, memoryLimit := range []string{"256MiB", "2GiB"} {
 		b.Run(memoryLimit, func(b *testing.B) {
