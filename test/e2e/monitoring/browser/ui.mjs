@@ -34,7 +34,7 @@ export async function suggestionWithPassword(page) {
 }
 
 export async function light(page) {
-  await shows(page, "#throttled article", /^billing alice Throttled \d+% The user quota limits produce to 16 KiB\/s.* --user alice produce=32KiB /);
+  await shows(page, "#throttled article", /^billing alice Throttled \d+% The user quota limits produce to 16 KiB\/s.* kaasd user set alice produce=32KiB --file /);
   await shows(page, "#throttled article", /^batch-1 .* pool batch limits produce to 32 KiB\/s.*policy.yaml, raise "produce" of pool batch/);
   await shows(page, `${ROWS}:has(.sparkline):has(.bar.warn)`, /^billing alice Throttled .* of 16 KiB\/s - user quota/);
   await isDrawn(page, "#client-chart", "--series-1");
@@ -126,7 +126,7 @@ export async function keyboardOnly(page) {
   await closeDetail(page);
   await shows(page, "a:focus-visible", /Why/);
   await press("/", "ControlOrMeta+A", "ControlOrMeta+V");
-  assert.match(await page.inputValue("#client-search"), /^kaasd quota set --user alice produce=32KiB /);
+  assert.match(await page.inputValue("#client-search"), /^kaasd user set alice produce=32KiB --file /);
   await shows(page, "#client-table", /No client matches/);
 }
 
