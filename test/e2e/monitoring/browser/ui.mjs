@@ -112,9 +112,9 @@ export async function keyboardOnly(page) {
   };
   await page.reload();
   await shows(page, "#connection", /Live/);
-  await press("Tab", "Tab", "Enter");
+  await press("Tab", "Tab", "Tab", "Enter");
   await shows(page, ".view", /Produce by tenant/);
-  await press("Shift+Tab", "Enter");
+  await press("Shift+Tab", "Shift+Tab", "Enter");
   await shows(page, ".view", /Throttled or waiting now/);
   await press("/", ..."bill");
   await shows(page, "#client-count", /^1$/);
