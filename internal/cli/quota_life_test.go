@@ -90,11 +90,11 @@ func TestSuggestedQuotasAreWrittenAndReviewed(t *testing.T) {
 				produce("alice", "900KiB")
 			}
 			awaitText(t, func() string { return quota("describe --usage") },
-				`^user ANONYMOUS +produce +none +- +[\d.]+ \S+ +- +- +\w+ ago$`,
-				`^user alice +produce +32 KiB/s +observe +[\d.]+ \S+ +- +[\d.]+ KiB, \w+ ago +\w+ ago$`,
-				`^user bob +produce +1 KiB/s +enforce +[\d.]+ \S+ +\w+, \w+ ago +- `,
-				`^user bob +produce +512 B/s +observe +[\d.]+ \S+ +- +[\d.]+ KiB, `,
-				`^user idle +- +none +- +- +- +- +-$`,
+				`^user ANONYMOUS +produce +none +- +[\d.]+ \S+ +- +- +- +\w+ ago$`,
+				`^user alice +produce +32 KiB/s +observe +[\d.]+ \S+ +(throttles|close).* fits +- +[\d.]+ KiB in \w+, \w+ ago +\w+ ago$`,
+				`^user bob +produce +1 KiB/s +enforce +[\d.]+ \S+ +close +\w+, \w+ ago +- `,
+				`^user bob +produce +512 B/s +observe +[\d.]+ \S+ +close +- +[\d.]+ KiB in `,
+				`^user idle +- +none +- +- +- +- +- +-$`,
 				`^produce +1.0 KiB/s +32.5 KiB/s +2 users +[\d.]+ \S+ +1.0 GiB/s$`)
 			one := mustRun(t, nil, "quota", "describe", "--usage", "--user", "alice", "--bootstrap-server", b.Plain)
 			if !strings.Contains(one, "user alice") || strings.Count(one, "\n") != 2 {

@@ -80,7 +80,7 @@ func TestTenantCreateWritesAClientFileThatWorks(t *testing.T) {
 	mustRun(t, nil, "topic", "create", "shop.orders", "--command-config", shop.login)
 	shop.must("topic produce shop.orders")
 	shop.wantError("topic create bank.orders", exit.Rejected, "TOPIC_AUTHORIZATION_FAILED")
-	shop.want("tenant describe", `tenant shop, on 1 broker`, `produce .* 20\.0 MiB/s`, `storage .* 200 GiB`, `shop +admin +[1-9]`)
+	shop.want("tenant describe", `tenant shop, on 1 broker`, `produce .* 20 MiB/s`, `storage .* 200 GiB`, `shop +admin +[1-9]`)
 	shop.wantWithout("tenant list", "bank")
 	shop.wantError("tenant describe bank", exit.Rejected, `no tenant "bank"`)
 	shop.wantError("tenant set shop --produce 1GiB", exit.Rejected, "CLUSTER_AUTHORIZATION_FAILED")
@@ -441,7 +441,7 @@ func TestMemberSeesItsOwnLimitsAndWhoUsesAPassword(t *testing.T) {
 	b.check(err)
 	shop.want("tenant describe", `shop\.v1 +member +[1-9]\d* +.*cart`, `shop\.v2 +member +0 +-`)
 	second.must("topic produce shop.orders")
-	second.want("tenant describe", `produce .* 20\.0 MiB/s`)
+	second.want("tenant describe", `produce .* 20 MiB/s`)
 }
 
 func TestUserRemoveSaysWhatIsLeft(t *testing.T) {

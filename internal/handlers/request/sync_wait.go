@@ -23,7 +23,8 @@ const (
 	pacedShare    = 0.4
 	pacedRequests = 16
 	// Java and franz-go have at most five requests in flight, and meanwhile collect records in their batches. So they
-	// keep up until those are full. fullBatch is half of Java's default batch.size.
+	// keep up until those are full. fullBatch is half of Java's default batch.size. A smaller limit shows in
+	// batches of one size.
 	batchingPeak = 5
 	fullBatch    = 8 << 10
 )
@@ -37,6 +38,7 @@ type inFlight struct {
 	releasedAt  time.Time // of the first response since, if the connection was at its peak
 	gap, period time.Duration
 	paced       float64
+	lastBatch   int // bytes
 }
 
 // add counts a request that has arrived at a time. It returns for how long a sync has held that request back,
@@ -50,6 +52,8 @@ func (f *inFlight) add(at time.Time, largestBatch int) (wait time.Duration, end 
 		f.peak = f.now
 		f.peakLeft = peakRequests
 	}
+	hasRoom := largestBatch < fullBatch && largestBatch != f.lastBatch
+	f.lastBatch = largestBatch
 	start, end := f.sentAt, f.releasedAt
 	f.sentAt = at
 	f.releasedAt = time.Time{}
@@ -63,7 +67,7 @@ func (f *inFlight) add(at time.Time, largestBatch int) (wait time.Duration, end 
 		f.paced += 1.0 / pacedRequests
 	}
 	f.gap, f.period = gap, period
-	if gap > min(wait, maxSyncGap) || f.paced > pacedShare || f.peak >= batchingPeak && largestBatch < fullBatch {
+	if gap > min(wait, maxSyncGap) || f.paced > pacedShare || f.peak >= batchingPeak && hasRoom {
 		return 0, end
 	}
 	return wait, end
