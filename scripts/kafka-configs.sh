@@ -194,6 +194,7 @@ Quota configs for user-principal 'alice', the default client-id are producer_byt
   described "and the kafka model brings it back" "$set"
   for key in producer_byte_rate request_percentage; do configs --alter --user carol --delete-config $key >/dev/null; done
   same "kept: without what was set the file shows again" "Quota configs for user-principal 'carol' are $file" "$(configs --describe --user carol)"
+  data=$work/data
 }
 
 for version in $kafka_versions; do

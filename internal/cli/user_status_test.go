@@ -78,7 +78,8 @@ func TestSlowSyncsAreExplained(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const load, remedy = "perf produce --topic orders --client-id cart --batch-size 2KiB --rate 10MiB", "send without waiting, or several"
+			const load = "perf produce --topic orders --client-id cart --batch-size 2KiB --rate 10MiB"
+			remedy := map[string]string{"slow disk": "send without waiting, or several", "slow bucket": "send without waiting, in large batches"}[name]
 			b := start(t)
 			alice := b.addProducer("alice")
 			alice.background(load + " --duration 10m")
