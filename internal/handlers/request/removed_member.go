@@ -22,7 +22,7 @@ func (s *Session) checkNotRemoved(m *metadata.Image) error {
 	if !s.Broker.TenantFile.Removes(t, user.Name) {
 		return nil
 	}
-	// Whoever bypasses all ACLs owes no access to its tenant, and is needed to finish the change.
+	// A user who bypasses all ACLs owes no access to its tenant, and is needed to finish the change.
 	if authorizer, ok := s.Broker.Authorizer.(*auth.Standard); !ok || authorizer.IsSuper(s.Caller()) {
 		return nil
 	}
