@@ -29,7 +29,7 @@ func TestRetryStartup(t *testing.T) {
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
 			attempts := 0
-			err := startup{log: zap.NewNop()}.retry(t.Context(), func() error {
+			err := retryStartup(t.Context(), zap.NewNop(), func() error {
 				if attempts++; attempts > tt.failures {
 					return nil
 				}

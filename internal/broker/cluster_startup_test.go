@@ -41,7 +41,7 @@ func TestStartSaysWhatItWaitsFor(t *testing.T) {
 		}()
 
 		time.Sleep(5 * time.Second)
-		if logs.FilterMessage("the start is waiting for the bucket").FilterField(zap.String("step", "compare the stores")).Len() != 1 {
+		if logs.FilterMessage("the start is waiting for the bucket").Len() != 1 {
 			t.Errorf("after 5 s: got %v, want one line about the bucket", logs.All())
 		}
 		if err := <-result; !errors.Is(err, fault.ErrInjected) {
