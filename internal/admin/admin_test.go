@@ -29,7 +29,7 @@ func fakeDeps() Deps {
 	limit := 1048576.0
 	client := "loadgen"
 	return Deps{
-		Faults: func() []health.Fault { return nil }, PutRate: func() float64 { return 0 },
+		Health:  func() Health { return Health{Verdict: health.Judge(nil)} },
 		Cluster: fakeCluster,
 		Topics:  func() []Topic { return nil },
 		Groups:  func() []Group { return nil },

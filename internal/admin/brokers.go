@@ -26,6 +26,8 @@ type Peers interface {
 	Others() []kafka.BrokerID
 	// Call returns the result of ServePeer on a broker.
 	Call(ctx context.Context, broker kafka.BrokerID, path, query string) ([]byte, error)
+	// LackingCredentials returns the live brokers that do not confirm this one's credentials file.
+	LackingCredentials(ctx context.Context) []kafka.BrokerID
 }
 
 // Coverage names the brokers in a response to brokers=all. It is nil on a single node.

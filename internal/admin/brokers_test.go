@@ -25,6 +25,8 @@ type fakePeers struct {
 
 func (p *fakePeers) Others() []kafka.BrokerID { return p.ids }
 
+func (*fakePeers) LackingCredentials(context.Context) []kafka.BrokerID { return nil }
+
 func (p *fakePeers) Call(ctx context.Context, id kafka.BrokerID, path, query string) ([]byte, error) {
 	if p.servers[id] == nil {
 		return nil, errors.New("unreachable")
@@ -106,4 +108,15 @@ func TestHistoryKeepsFifteenMinutesOfAllBrokers(t *testing.T) {
 			t.Errorf("got %d samples from %+v to %+v, want 180 from a rate of 2 to 3", len(h.Samples), first, last)
 		}
 	})
+}
+
+func TestHealthLacksOnlyRegisteredBrokers(t *testing.T) {
+	peers := &fakePeers{[]kafka.BrokerID{2, 3}, map[kafka.BrokerID]*Server{2: newClusterServer(2, nil)}}
+	s := newClusterServer(1, peers)
+	getFrom[Health](t, s, HealthPath)
+	peers.ids = []kafka.BrokerID{3} // broker 2 was scaled in, and broker 3 hangs
+	want := []string{"broker 3 is missing: unreachable"}
+	if diff := cmp.Diff(want, getFrom[Health](t, s, HealthPath).Brokers.Warnings()); diff != "" {
+		t.Errorf("warnings (-want +got):\n%s", diff)
+	}
 }

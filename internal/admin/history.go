@@ -68,7 +68,7 @@ func (s *Server) recordHistory(ctx context.Context) {
 			sample := s.sample(now)
 			sample.Topics, sample.Groups = listings.sample(&s.deps, now)
 			s.history.add(sample)
-			s.deps.Faults() // a single node dates a fault by the first call that finds it
+			s.deps.Health() // a single node dates a fault by the first call that finds it
 			if peers := s.peers(); peers != nil {
 				s.roster.departed(peers.Others(), now)
 			}

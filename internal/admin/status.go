@@ -137,10 +137,10 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	status := s.deps.Status()
 	status.HTTPUser, _, _ = r.BasicAuth()
 	// After Status, so that the others are compared with no older content than it names.
-	if r.URL.Query().Get("brokers") == "all" {
+	if peers := s.peers(); peers != nil && r.URL.Query().Get("brokers") == "all" {
 		ctx, cancel := context.WithTimeout(r.Context(), peerTimeout)
 		defer cancel()
-		status.Credentials.LackingBrokers = s.deps.LackingCredentials(ctx)
+		status.Credentials.LackingBrokers = peers.LackingCredentials(ctx)
 	}
 	writeJSON(w, status)
 }

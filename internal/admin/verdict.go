@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"slices"
+
 	"kaasd/internal/health"
 )
 
@@ -18,9 +20,11 @@ type Health struct {
 func (s *Server) healthView() view[Health] {
 	local := func(query string, _ bool) (Health, error) {
 		_, err := parseQuery(query, "brokers")
-		return Health{Verdict: health.Judge(s.deps.Faults()), PutsPerSecond: s.deps.PutRate()}, err
+		return s.deps.Health(), err
 	}
 	return view[Health]{local, func(parts []Health, _ string, c *Coverage) Health {
+		// A broker that has left is in the verdict, or was stopped on purpose.
+		c.Missing = slices.DeleteFunc(c.Missing, func(b MissingBroker) bool { return !slices.Contains(s.peers().Others(), b.ID) })
 		merged := Health{Brokers: c}
 		var faults []health.Fault
 		for _, part := range parts {

@@ -3,13 +3,11 @@
 package broker
 
 import (
-	"context"
-	"slices"
 	"time"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/health"
-	"kaasd/internal/kafka"
 )
 
 const (
@@ -20,7 +18,9 @@ const (
 	silentBucket = 2 * time.Second
 )
 
-var _ clusterHealth = (*clusterBackend)(nil)
+func (c *clusterBackend) health() admin.Health {
+	return admin.Health{Verdict: health.Judge(c.faults()), PutsPerSecond: c.requests.PutRate()}
+}
 
 func (c *clusterBackend) faults() []health.Fault {
 	stalled, forEtcd := c.store.StalledFor()
@@ -39,14 +39,4 @@ func (c *clusterBackend) faults() []health.Fault {
 	}
 	self := []int32{int32(c.b.cfg.NodeID)}
 	return append(c.member.Faults(), health.Fault{Kind: health.Stalled, Cause: cause, Brokers: self, Seconds: int64(stalled.Seconds())})
-}
-
-func (c *clusterBackend) putRate() float64 { return c.requests.PutRate() }
-
-// lackingCredentials leaves out the brokers that are stopping, because they get no new clients.
-func (c *clusterBackend) lackingCredentials(ctx context.Context) []kafka.BrokerID {
-	others := slices.DeleteFunc(slices.Clone(c.member.State().Brokers), func(b *registry.Broker) bool {
-		return b.ID == c.b.cfg.NodeID || b.Leaving
-	})
-	return c.checks.Lacking(ctx, credentialsSubject, others)
 }

@@ -35,7 +35,7 @@ func (c *clusterBackend) peerSubjects() []peercheck.Subject {
 	b := c.b
 	return []peercheck.Subject{{
 		Name: credentialsSubject, Advice: "users and base quotas depend on the broker; give all the same file", Grace: fileGrace,
-		Live: true, Value: func() string { return peercheck.Conceal(b.saltKey, b.credentials.Status().SHA256) },
+		Value: func() string { return peercheck.Conceal(b.saltKey, b.credentials.Status().SHA256) },
 	}, {
 		Name: "quota.policy.file", Advice: "limits depend on the broker; give all the same file", Grace: fileGrace,
 		Value: func() string {

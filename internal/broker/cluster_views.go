@@ -44,3 +44,7 @@ func (p viewPeers) Others() (ids []kafka.BrokerID) {
 func (p viewPeers) Call(ctx context.Context, broker kafka.BrokerID, path, query string) ([]byte, error) {
 	return getView.Call(ctx, p.cluster.peers, broker, viewRequest{path, query})
 }
+
+func (p viewPeers) LackingCredentials(ctx context.Context) []kafka.BrokerID {
+	return p.cluster.checks.Lacking(ctx, credentialsSubject, p.cluster.member.State().Brokers)
+}

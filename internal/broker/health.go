@@ -2,72 +2,42 @@ package broker
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"sync"
 	"time"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/health"
-	"kaasd/internal/kafka"
+	"kaasd/internal/storage/segment"
 )
 
-// clusterHealth is what only a cluster's backend can tell.
-type clusterHealth interface {
-	faults() []health.Fault
-	putRate() float64
-	lackingCredentials(context.Context) []kafka.BrokerID
-}
-
-// openCluster returns nil on a single node, and until the broker has connected to the cluster.
-func (b *Broker) openCluster() clusterHealth {
-	if c, ok := b.backend.(clusterHealth); ok && b.opened.Load() {
-		return c
-	}
-	return nil
-}
-
-// faults returns what this broker knows to be wrong. It waits for no store and no other broker.
-func (b *Broker) faults() []health.Fault {
-	if c := b.openCluster(); c != nil {
-		return c.faults()
-	}
+// health returns what this broker knows to be wrong. It waits for no store and no other broker.
+func (b *Broker) health() admin.Health {
 	if !b.opened.Load() {
-		return nil
+		return admin.Health{Verdict: health.Judge(nil)}
 	}
-	return b.diskFaults.get(b.findDiskFaults)
+	return b.backend.health()
 }
 
 // tenantFaults leaves out the numbers of partitions, which include those of other tenants.
 func (b *Broker) tenantFaults() []health.Fault {
-	faults := b.faults()
+	faults := b.health().Faults
 	for i := range faults {
 		faults[i].Partitions = 0
 	}
 	return faults
 }
 
-func (b *Broker) putRate() float64 {
-	if c := b.openCluster(); c != nil {
-		return c.putRate()
-	}
-	return 0
+func (n singleNode) health() admin.Health {
+	return admin.Health{Verdict: health.Judge(n.b.diskFaults.get(n.findFaults))}
 }
 
-func (b *Broker) lackingCredentials(ctx context.Context) []kafka.BrokerID {
-	if c := b.openCluster(); c != nil {
-		return c.lackingCredentials(ctx)
-	}
-	return nil
-}
-
-func (b *Broker) findDiskFaults() (faults []health.Fault) {
-	if b.storageCheck().State == "full" {
+func (n singleNode) findFaults() (faults []health.Fault) {
+	if n.b.storageCheck().State == "full" {
 		faults = append(faults, health.Fault{Kind: health.DiskFull})
 	}
-	if local, ok := b.store.(interface{ OfflineLogs() int }); ok {
-		if n := local.OfflineLogs(); n > 0 {
-			faults = append(faults, health.Fault{Kind: health.Offline, Partitions: n})
-		}
+	if offline := n.b.store.(*segment.Store).OfflineLogs(); offline > 0 {
+		faults = append(faults, health.Fault{Kind: health.Offline, Partitions: offline})
 	}
 	return faults
 }

@@ -37,10 +37,11 @@ func TestDiskFaultsKeepTheirOwnTimes(t *testing.T) {
 
 func TestTenantsSeeNoNumberOfPartitions(t *testing.T) {
 	b := &Broker{}
+	b.backend = singleNode{b}
 	b.opened.Store(true)
 	b.diskFaults.checked = time.Now().Add(time.Hour) // so that it keeps what it has found
 	b.diskFaults.found = []health.Fault{{Kind: health.Offline, Partitions: 7}}
-	if tenant, operator := b.tenantFaults()[0].Partitions, b.faults()[0].Partitions; tenant != 0 || operator != 7 {
+	if tenant, operator := b.tenantFaults()[0].Partitions, b.health().Faults[0].Partitions; tenant != 0 || operator != 7 {
 		t.Errorf("got %d partitions for a tenant and %d for the operator, want 0 and 7", tenant, operator)
 	}
 }

@@ -86,7 +86,9 @@ func clusterStatus(a *app.App, ctx context.Context, o clusterStatusOptions) erro
 		return err
 	}
 	a.NoteEndpoint(o.http, h)
-	noteSilentBrokers(a, c, verdict.Brokers)
+	for _, warning := range verdict.Brokers.Warnings() {
+		a.Note("warning: %s", warning)
+	}
 	if !c.Serving {
 		a.Note("broker %d has no valid lease in etcd, so its view may be outdated", c.NodeID)
 	}
@@ -112,18 +114,6 @@ func clusterStatus(a *app.App, ctx context.Context, o clusterStatusOptions) erro
 		a.Note("%d more partitions and shards are not online (use --all or --search)", omitted)
 	}
 	return nil
-}
-
-// noteSilentBrokers names the live brokers that the verdict lacks. The others have stopped, or are in the verdict.
-func noteSilentBrokers(a *app.App, c admin.Cluster, asked *admin.Coverage) {
-	if asked == nil {
-		return
-	}
-	for _, missing := range asked.Missing {
-		if slices.ContainsFunc(c.Brokers, func(b admin.ClusterBroker) bool { return b.ID == int32(missing.ID) && !b.Leaving }) {
-			a.Note("warning: broker %d has not reported its health: %s", missing.ID, missing.Reason)
-		}
-	}
 }
 
 func printCluster(a *app.App, c admin.Cluster, verdict admin.Health) {

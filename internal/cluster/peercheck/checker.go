@@ -13,7 +13,6 @@ package peercheck
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -54,7 +53,6 @@ type Checker struct {
 	opts        Options
 	subjects    []Subject
 	log         *zap.Logger
-	own         atomic.Pointer[report] // as of the last round; never nil
 	differences atomic.Pointer[[]Difference]
 
 	// Only Run uses these.
@@ -72,33 +70,26 @@ type mismatch struct {
 // New returns a checker that already responds to other brokers.
 func New(o Options, log *zap.Logger, reg prometheus.Registerer) *Checker {
 	c := &Checker{opts: o, subjects: slices.Concat(builtinSubjects, o.Subjects), log: log}
-	c.own.Store(newReport(o.Access, nil))
 	c.differences.Store(new([]Difference))
-	ping.Handle(o.Peers, func(context.Context, struct{}) (report, error) { return c.currentReport(), nil })
+	ping.Handle(o.Peers, func(context.Context, struct{}) (report, error) { return *c.report(), nil })
 	registerMetrics(reg, c)
 	return c
 }
 
-func (c *Checker) currentReport() report {
-	r := *c.own.Load()
-	r.Values = maps.Clone(r.Values)
-	for _, s := range c.opts.Subjects {
-		if s.Live {
-			r.Values[s.Name] = s.Value()
-		}
-	}
-	return r
-}
-
-// Lacking asks some brokers now, and returns those that do not confirm this broker's value of a Live subject.
+// Lacking asks the other brokers now, and returns those that do not confirm this broker's value of a subject.
 func (c *Checker) Lacking(ctx context.Context, subject string, brokers []*registry.Broker) (ids []kafka.BrokerID) {
-	own := c.currentReport().Values[subject]
-	for i, r := range c.collect(ctx, brokers) {
-		if r.values(brokers[i])[subject] != own {
-			ids = append(ids, brokers[i].ID)
+	own, others := c.report().Values[subject], c.others(brokers)
+	for i, r := range c.collect(ctx, others) {
+		if r.values(others[i])[subject] != own {
+			ids = append(ids, others[i].ID)
 		}
 	}
 	return ids
+}
+
+// others leaves out the brokers that are stopping too, because they get no new clients.
+func (c *Checker) others(brokers []*registry.Broker) []*registry.Broker {
+	return slices.DeleteFunc(slices.Clone(brokers), func(b *registry.Broker) bool { return b.ID == c.opts.Peers.Self() || b.Leaving })
 }
 
 // Differences returns the differences that have lasted for at least two rounds. The
@@ -118,15 +109,12 @@ func (c *Checker) Run(ctx context.Context) error {
 }
 
 func (c *Checker) round(ctx context.Context, now time.Time) {
-	own := newReport(c.opts.Access, c.opts.Subjects)
-	c.own.Store(own)
 	brokers := c.opts.Brokers()
 	i := slices.IndexFunc(brokers, func(b *registry.Broker) bool { return b.ID == c.opts.Peers.Self() })
 	if i < 0 {
 		return
 	}
-	self := brokers[i]
-	others := slices.DeleteFunc(slices.Clone(brokers), func(b *registry.Broker) bool { return b == self || b.Leaving })
+	self, others := brokers[i], c.others(brokers)
 	for _, other := range others {
 		if !slices.ContainsFunc(c.compared, func(b *registry.Broker) bool { return b.Modified == other.Modified }) {
 			c.warnAboutListeners(self, other)
@@ -135,7 +123,7 @@ func (c *Checker) round(ctx context.Context, now time.Time) {
 	c.compared = others
 
 	since := map[mismatch]time.Time{}
-	ownValues := own.values(self)
+	ownValues := c.report().values(self)
 	for i, r := range c.collect(ctx, others) {
 		values := r.values(others[i])
 		for _, s := range c.subjects {
@@ -178,8 +166,8 @@ func (c *Checker) collect(ctx context.Context, brokers []*registry.Broker) []*re
 	return reports
 }
 
-// publish omits what this round has seen for the first time. A report is up to one round
-// old, so a change that reaches all brokers at once looks like a difference for that long.
+// publish omits what this round has seen for the first time. A change reaches the brokers
+// one after another, and looks like a difference meanwhile.
 func (c *Checker) publish(now time.Time) {
 	var differences []Difference
 	for _, s := range c.subjects {

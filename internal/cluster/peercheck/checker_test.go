@@ -66,8 +66,9 @@ func (f *fixture) expect(want ...string) {
 func TestOnlyLastingDifferencesAreReported(t *testing.T) {
 	f := newFixture(t)
 	f.expect()
-	f.values = []string{"b", "b", "b"} // broker 0 sees the old values once
+	f.values = []string{"b", "a", "a"} // a change reaches broker 0 a round earlier
 	f.expect()
+	f.values = []string{"b", "b", "b"}
 	f.expect()
 
 	f.values = []string{"c", "b", ""}
@@ -114,7 +115,7 @@ func TestAccessAndQuotaSettingsAreCompared(t *testing.T) {
 	f.checkers[2].opts.Access.SuperUsers = []string{"User:a"}
 	f.expect()
 	f.brokers[1].QuotaModel = "kafka"
-	f.expect()
+	f.expect("super.users[2]")
 	f.expect("super.users[2]", "quota.model[1]")
 }
 
@@ -127,12 +128,9 @@ func TestConcealDependsOnKeyAndValue(t *testing.T) {
 
 func TestLackingNeedsNoRound(t *testing.T) {
 	f := newFixture(t)
-	for _, c := range f.checkers {
-		c.opts.Subjects[0].Live = true
-	}
 	want := func(ids ...kafka.BrokerID) {
 		t.Helper()
-		if diff := cmp.Diff(ids, f.checkers[0].Lacking(t.Context(), "file", f.brokers[1:])); diff != "" {
+		if diff := cmp.Diff(ids, f.checkers[0].Lacking(t.Context(), "file", f.brokers)); diff != "" {
 			t.Errorf("lacking brokers (-want +got):\n%s", diff)
 		}
 	}

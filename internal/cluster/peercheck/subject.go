@@ -21,11 +21,9 @@ type Subject struct {
 	Name   string
 	Advice string        // how to remove a difference
 	Grace  time.Duration // how long a difference may last before it is logged
-	// Value returns this broker's value, once per round. A broker with an empty value, or
+	// Value returns this broker's value, whenever a broker asks. A broker with an empty value, or
 	// without the subject, is not compared.
 	Value func() string
-	// Live makes a broker respond with its current Value, which must be cheap, instead of that of its last round.
-	Live bool
 	// Differing replaces Value for a subject that is known without calls. It returns the
 	// brokers that have another value, which need not be running.
 	Differing func() []kafka.BrokerID
@@ -76,9 +74,10 @@ type report struct {
 	Values map[string]string // by Subject.Name
 }
 
-func newReport(a Access, subjects []Subject) *report {
+func (c *Checker) report() *report {
+	a := c.opts.Access
 	r := &report{Enabled: a.Enabled, SuperUsers: a.SuperUsers, AllowEveryoneIfNoACL: a.AllowEveryoneIfNoACL, Values: map[string]string{}}
-	for _, s := range subjects {
+	for _, s := range c.opts.Subjects {
 		if s.Value != nil {
 			r.Values[s.Name] = s.Value()
 		}
