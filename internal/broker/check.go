@@ -13,7 +13,6 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/policy"
-	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
@@ -35,9 +34,6 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		b.openWebConfig(), b.openPolicy(func(p *policy.Policy) { b.policySources.file = *p }), b.openTenantFile())
 	if err == nil {
 		b.checkStorageLimits()
-		if text := b.defaultModelWarning(); text != "" {
-			log.Warn(text)
-		}
 		b.warnAboutUnknownUsers(b.credentials.Snapshot())
 	}
 	return err
@@ -50,20 +46,16 @@ func checkStored(cfg *Config, image *metadata.Image) error {
 
 // checkStoredBeforeStart is checkStored for a single node's data directory, which it does not change. The
 // operator can thus undo an upgrade. What it cannot read is left to the check after the recovery.
-func checkStoredBeforeStart(cfg *Config) (refusal error) {
+func checkStoredBeforeStart(cfg *Config) error {
 	acceptsAll := cfg.Access.Enabled && !cfg.HasUnchosenUserModel()
 	if acceptsAll || cfg.Cluster.Enabled() || cfg.DataDir == config.InMemory {
 		return nil
 	}
-	log := storage.Partition{TopicPartition: metadata.LogPartition, ID: metadata.LogID}
-	_ = segment.Peek(cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir, log, metadata.LogConfig(), func(l storage.Log) error {
-		image, err := metadata.ReadImage(context.Background(), l)
-		if err == nil {
-			refusal = checkStored(cfg, image)
-		}
-		return err
-	})
-	return refusal
+	image, _ := metadata.PeekImage(context.Background(), cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir)
+	if image == nil {
+		return nil
+	}
+	return checkStored(cfg, image)
 }
 
 // checkStorageLimits compares the limits in the files with the size of the data directory's disk.

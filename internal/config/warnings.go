@@ -15,6 +15,7 @@ import (
 
 	"kaasd/internal/auth/certificate"
 	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
 
@@ -30,6 +31,7 @@ func (c *Config) Warn(log *zap.Logger) {
 		}
 	}
 	c.WarnAboutUsers(log, users)
+	c.warnAboutDefaultModel(log, users)
 	if _, err := c.CheckLoginsAreAsked(users); err != nil {
 		log.Warn(err.Error())
 	}
@@ -187,6 +189,21 @@ var enableAuthType = map[string]string{
 	credstore.AuthPlain:          "enable PLAIN on a SASL listener",
 	credstore.AuthTLS:            "set ssl.client.auth on an SSL listener",
 	credstore.AuthServiceAccount: "enable OAUTHBEARER on a SASL listener",
+}
+
+// warnAboutDefaultModel logs the users with a quota that a cluster enforces only because of its default model.
+// A policy file needs no such warning, because the user model rejects one that has these quotas.
+func (c *Config) warnAboutDefaultModel(log *zap.Logger, file *credstore.Snapshot) {
+	var names []string
+	for _, u := range file.Sorted() {
+		if u.Quotas[kafka.RequestPercentage] > 0 || u.Quotas[kafka.ControllerMutationRate] > 0 {
+			names = append(names, u.Username)
+		}
+	}
+	if len(names) > 0 && c.Cluster.Enabled() && c.Unchosen.QuotaModel {
+		log.Warn(fmt.Sprintf("in a cluster, quota.model defaults to kafka, which enforces the request and mutation quotas of %q (%d in all; "+
+			"set quota.model=kafka to confirm that, or quota.model=user to ignore them)", names[:min(len(names), maxLoggedUsers)], len(names)))
+	}
 }
 
 // WarnAboutUsers logs the users in the credentials file that no listener can authenticate.

@@ -12,7 +12,9 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/object"
+	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/statelog"
+	"kaasd/internal/storage/vfs"
 )
 
 const (
@@ -104,6 +106,15 @@ func ReadImage(ctx context.Context, log storage.Log) (*Image, error) {
 	}
 	image.incomplete = s.unknownRecords > 0
 	return image, nil
+}
+
+// PeekImage is ReadImage for a data directory that may be in use; see segment.Peek. The image is nil in a new one.
+func PeekImage(ctx context.Context, fsys vfs.FS, dir string) (image *Image, err error) {
+	err = segment.Peek(fsys, dir, storage.Partition{TopicPartition: LogPartition, ID: LogID}, LogConfig(), func(l storage.Log) (err error) {
+		image, err = ReadImage(ctx, l)
+		return err
+	})
+	return image, err
 }
 
 // ReadImageCopy returns the newest image in the bucket and the time at which it was

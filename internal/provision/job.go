@@ -92,15 +92,6 @@ func (j *job) claim(ctx context.Context, store kv.Store) error {
 	return err
 }
 
-// checkWritable sends a write whose conditions cannot hold. etcd checks its permission and its space all the same.
-func checkWritable(ctx context.Context, store kv.Store) error {
-	never := []kv.Cond{kv.Missing(jobKey), kv.ModifiedAt(jobKey, 1)}
-	if _, err := store.Txn(ctx, kv.Txn{If: never, Then: []kv.Op{kv.Put(jobKey, nil)}}); err != nil {
-		return fmt.Errorf("write to etcd: %w", err)
-	}
-	return nil
-}
-
 // write applies op unless another run has claimed the job. It must not be retried: the
 // failed attempt could still be applied after a later write.
 func (j *job) write(ctx context.Context, store kv.Store, op kv.Op) (kv.Revision, error) {

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,7 @@ import (
 
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/metadata"
-	"kaasd/internal/storage"
+	"kaasd/internal/storage/kv"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
@@ -27,51 +28,36 @@ func Rehearse(ctx context.Context, fsys vfs.FS, dir string, o Options) (Result, 
 		defer stopped.Close()
 	}
 	if err != nil {
-		return Result{}, &DirError{err}
+		return Result{}, err
 	}
 	r, err := newRun(ctx, o, importOperation)
 	if err != nil {
 		return Result{}, err
 	}
 	defer r.close()
-	if r.image, err = peekImage(ctx, fsys, dir); err != nil {
-		return Result{}, &DirError{err}
+	for attempt := 1; r.image == nil; attempt++ { // it can meet a write of the running node
+		r.image, err = metadata.PeekImage(ctx, fsys, dir)
+		if r.image == nil && (attempt == 5 || !ctxtime.Sleep(ctx, 100*time.Millisecond)) {
+			return Result{}, fmt.Errorf("read the metadata in %s: %w", dir, cmp.Or(err, fs.ErrNotExist))
+		}
 	}
 	im := importer{r, stopped}
-	for _, step := range []func(context.Context) error{im.identify, im.checkBucket, im.prepare} {
+	for _, step := range []func(context.Context) error{im.identify, im.checkBucket, im.prepare, im.checkWritable} {
 		if err := step(ctx); err != nil {
 			return Result{}, err
 		}
-	}
-	if err := checkWritable(ctx, o.KV); err != nil {
-		return Result{}, err
 	}
 	size, err := segmentBytes(fsys, dir, r.image)
 	return r.result(size), err
 }
 
-// DirError means that Rehearse cannot use the data directory.
-type DirError struct{ error }
-
-// Unwrap returns the cause.
-func (e *DirError) Unwrap() error { return e.error }
-
-// peekImage tries a few times, because it can meet a write of the running node.
-func peekImage(ctx context.Context, fsys vfs.FS, dir string) (image *metadata.Image, err error) {
-	log := storage.Partition{TopicPartition: metadata.LogPartition, ID: metadata.LogID}
-	for range 5 {
-		err = segment.Peek(fsys, dir, log, metadata.LogConfig(), func(l storage.Log) (err error) {
-			image, err = metadata.ReadImage(ctx, l)
-			return err
-		})
-		if err == nil || !ctxtime.Sleep(ctx, 100*time.Millisecond) {
-			break
-		}
+// checkWritable sends a write whose conditions cannot hold. etcd checks its permission and its space all the same.
+func (im importer) checkWritable(ctx context.Context) error {
+	never := []kv.Cond{kv.Missing(jobKey), kv.ModifiedAt(jobKey, 1)}
+	if _, err := im.o.KV.Txn(ctx, kv.Txn{If: never, Then: []kv.Op{kv.Put(jobKey, nil)}}); err != nil {
+		return fmt.Errorf("write to etcd: %w", err)
 	}
-	if image == nil {
-		return nil, errors.Join(fmt.Errorf("cannot read the metadata in %s", dir), err)
-	}
-	return image, nil
+	return nil
 }
 
 // segmentBytes adds up the topics' segment files. Retention can delete them meanwhile.
@@ -81,7 +67,7 @@ func segmentBytes(fsys vfs.FS, dir string, image *metadata.Image) (total int64, 
 			logDir := filepath.Join(dir, partitionOf(t.Name, t.ID, i).TopicPartition.String())
 			names, err := fsys.ReadDir(logDir)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return 0, &DirError{err}
+				return 0, err
 			}
 			for _, name := range names {
 				if size, err := fsys.Stat(filepath.Join(logDir, name)); err == nil && filepath.Ext(name) == ".log" {

@@ -4,14 +4,21 @@ package clustercmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"go.uber.org/zap"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/app"
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
@@ -29,22 +36,24 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	if dryRun {
-		return rehearseImport(a, c.Context(), cfg)
-	}
 	dir, err := segment.OpenStopped(vfs.OS(), cfg.DataDir)
-	if _, locked := errors.AsType[*vfs.LockedError](err); locked {
-		return fmt.Errorf("%w (stop the broker first, or rehearse with --dry-run)", err)
-	} else if err != nil {
+	switch _, running := errors.AsType[*vfs.LockedError](err); {
+	case err == nil:
+		defer dir.Close()
+	case !running:
 		return exit.Wrap(exit.Input, err)
+	case !dryRun:
+		return fmt.Errorf("%w (stop the broker first, or rehearse with --dry-run)", err)
 	}
-	defer dir.Close()
 	o, err := connectStores(a, c.Context(), cfg)
 	if err != nil {
 		return err
 	}
 	defer o.KV.Close()
 	o.Check = func(image *metadata.Image) error { return checkQuotas(a, cfg, image) }
+	if dryRun {
+		return rehearseImport(a, c.Context(), cfg, o)
+	}
 	if o.Objects, err = broker.ImportedPeaks(c.Context(), cfg.Broker); err != nil {
 		a.Note("warning: the cluster will measure its peaks anew: %v", err)
 	}
@@ -65,28 +74,88 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 
 // checkQuotas refuses a default that would multiply the byte rates by the number of brokers.
 func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image) error {
-	rates, err := broker.ImportedRates(cfg.Broker, image, func(text string) { a.Note("warning: %s", text) })
+	rates, err := broker.ImportedRates(cfg.Broker, image, func(err error) {
+		a.Note("warning: the brokers will not start with these settings: %v", err)
+	})
 	if err != nil {
 		return app.StartError(cfg, err)
 	}
-	if len(rates) > 0 && cfg.SetBy("quota.scope") == "" {
-		first := rates[0]
-		rate := cmp.Or(first.Produce, first.Fetch)
-		return exit.Usagef("quota.scope must be set, because the node has %s. For example, %s has %s/s. "+
+	names := slices.Sorted(maps.Keys(rates))
+	if len(names) > 0 && cfg.SetBy("quota.scope") == "" {
+		rate := cmp.Or(rates[names[0]].Produce, rates[names[0]].Fetch)
+		return exit.Usagef("quota.scope must be set, because the node has byte rates. For example, %s has %s/s. "+
 			"With quota.scope=cluster, it keeps that rate in all. With quota.scope=broker, as in Kafka, each broker allows it, "+
 			"so three allow %s/s. Give the import and all brokers the same value.",
-			output.Count(len(rates), "limit on a byte rate", "limits on byte rates"), output.Printable(first.Name),
-			bytesize.Approx(rate), bytesize.Approx(3*rate))
+			output.Printable(names[0]), bytesize.Approx(rate), bytesize.Approx(3*rate))
 	}
 	var bursts []string
-	for _, r := range rates {
-		if r.Burst > 0 {
-			bursts = append(bursts, fmt.Sprintf("%s (%s)", output.Printable(r.Name), duration.Format(r.Burst)))
+	for _, name := range names {
+		if burst := rates[name].Burst; burst > 0 {
+			bursts = append(bursts, fmt.Sprintf("%s (%s)", name, duration.Format(burst)))
 		}
 	}
 	if len(bursts) > 0 && cfg.Quota.Scope == config.ClusterScope {
 		a.Note("warning: with quota.scope=cluster, the brokers split a burst, so multiply these by the number of brokers: %s",
 			strings.Join(bursts, ", "))
+	}
+	return nil
+}
+
+// nodeTimeout bounds the questions to the running node, without which the dry run succeeds too.
+const nodeTimeout = 5 * time.Second
+
+func rehearseImport(a *app.App, ctx context.Context, cfg *config.Config, o provision.Options) error {
+	settings := cfg.Broker
+	settings.DataDir = config.InMemory // the brokers will have other directories
+	if err := broker.CheckFiles(settings, zap.NewNop()); err != nil {
+		return app.StartError(cfg, err)
+	}
+	result, err := provision.Rehearse(ctx, vfs.OS(), cfg.DataDir, o)
+	if err != nil {
+		return err
+	}
+	if err := noteRunningNode(a, ctx, cfg, result.ClusterID); err != nil {
+		a.Note("note: cannot ask the node which applications wait for each sync (--http-listen selects its port): %v", err)
+	}
+	if a.WantsJSON() {
+		return a.PrintJSON(result)
+	}
+	printProvisioned(a, "would import", result)
+	return nil
+}
+
+// noteRunningNode says what the move will cost the node's present clients.
+func noteRunningNode(a *app.App, ctx context.Context, cfg *config.Config, clusterID string) error {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	var endpoint client.HTTPOptions
+	if err := app.UseEndpointOf(cfg, &endpoint); err != nil {
+		return err
+	}
+	h, err := client.NewHTTP(endpoint)
+	if err != nil {
+		return err
+	}
+	var status admin.Status
+	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
+		return err
+	}
+	if status.ClusterID != clusterID {
+		return fmt.Errorf("the broker at %s has another data directory", h.URL)
+	}
+	if status.QuotaModel == config.UserModel && status.Counts.Quotas > 0 {
+		a.Note("note: with quota.model=user, the node's stop drops the quotas that were set through the Kafka API " +
+			"(save them with kaasd quota export, and restore them in the cluster with kaasd quota import)")
+	}
+	var usage admin.Usage
+	if _, err := h.GetJSON(ctx, "/v1/usage?waiting=true&group=application", &usage); err != nil {
+		return err
+	}
+	for _, c := range usage.Clients {
+		if c.Waiting.IsForSync() {
+			a.Note("warning: %s waits for each sync, %s of the time, so a bucket will slow it most (let it send several batches at once)",
+				cmp.Or(c.Application, `""`)+" of "+c.User, app.FormatShare(c.Waiting.Share))
+		}
 	}
 	return nil
 }
