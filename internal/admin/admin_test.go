@@ -29,7 +29,7 @@ func fakeDeps() Deps {
 	limit := 1048576.0
 	client := "loadgen"
 	return Deps{
-		Health:  func() Health { return Health{Verdict: health.Judge(nil)} },
+		Health:  func() Health { return Health{Verdict: health.Combine(nil)} },
 		Cluster: fakeCluster,
 		Topics:  func() []Topic { return nil },
 		Groups:  func() []Group { return nil },

@@ -31,7 +31,7 @@ func (s *Server) healthView() view[Health] {
 			faults = append(faults, part.Faults...)
 			merged.PutsPerSecond += part.PutsPerSecond
 		}
-		merged.Verdict = health.Judge(faults)
+		merged.Verdict = health.Combine(faults)
 		return merged
 	}}
 }

@@ -19,7 +19,7 @@ const (
 )
 
 func (c *clusterBackend) health() admin.Health {
-	return admin.Health{Verdict: health.Judge(c.faults()), PutsPerSecond: c.requests.PutRate()}
+	return admin.Health{Verdict: health.Combine(c.faults()), PutsPerSecond: c.requests.PutRate()}
 }
 
 func (c *clusterBackend) faults() []health.Fault {

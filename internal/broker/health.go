@@ -14,7 +14,7 @@ import (
 // health returns what this broker knows to be wrong. It waits for no store and no other broker.
 func (b *Broker) health() admin.Health {
 	if !b.opened.Load() {
-		return admin.Health{Verdict: health.Judge(nil)}
+		return admin.Health{Verdict: health.Combine(nil)}
 	}
 	return b.backend.health()
 }
@@ -29,7 +29,7 @@ func (b *Broker) tenantFaults() []health.Fault {
 }
 
 func (n singleNode) health() admin.Health {
-	return admin.Health{Verdict: health.Judge(n.b.diskFaults.get(n.findFaults))}
+	return admin.Health{Verdict: health.Combine(n.b.diskFaults.get(n.findFaults))}
 }
 
 func (n singleNode) findFaults() (faults []health.Fault) {

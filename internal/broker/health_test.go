@@ -27,7 +27,7 @@ func TestDiskFaultsKeepTheirOwnTimes(t *testing.T) {
 				return step.found
 			}
 			d.get(find)
-			if got := health.Judge(d.get(find)).Text; got != step.want || calls != 1 {
+			if got := health.Combine(d.get(find)).Text; got != step.want || calls != 1 {
 				t.Errorf("got %q after %d searches, want %q after one", got, calls, step.want)
 			}
 			time.Sleep(5 * time.Second)

@@ -1,7 +1,7 @@
 // Package health gives the verdict on a single node or a cluster: healthy, or what is wrong, where, and since when.
 //
 // Each broker lists the faults that it knows from its own state, so that it needs neither etcd nor the bucket for
-// that. Judge combines the lists of any number of brokers. A Fault holds no text from elsewhere, so a verdict cannot
+// that. Combine merges the lists of any number of brokers. A Fault holds no text from elsewhere, so a verdict cannot
 // show a tenant the name or the address of a store.
 package health
 
@@ -60,7 +60,7 @@ type Fault struct {
 // Since returns the Fault.Seconds of a fault that began at a time.
 func Since(began time.Time) int64 { return int64(time.Since(began) / time.Second) }
 
-// Verdict is the result of Judge.
+// Verdict is the result of Combine.
 type Verdict struct {
 	Text   string  `json:"text"`   // one line: "healthy", or each fault
 	Faults []Fault `json:"faults"` // empty if healthy
@@ -69,8 +69,8 @@ type Verdict struct {
 // IsBad reports whether anything is wrong.
 func (v Verdict) IsBad() bool { return len(v.Faults) > 0 }
 
-// Judge combines the faults that some brokers report.
-func Judge(reported []Fault) Verdict {
+// Combine returns the verdict on the faults that some brokers report.
+func Combine(reported []Fault) Verdict {
 	faults := []Fault{}
 	for _, f := range reported {
 		i := slices.IndexFunc(faults, f.combinesWith)

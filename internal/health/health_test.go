@@ -2,7 +2,7 @@ package health
 
 import "testing"
 
-func TestJudge(t *testing.T) {
+func TestCombine(t *testing.T) {
 	on := func(kind Kind, cause Cause, broker int32, seconds int64) Fault {
 		return Fault{Kind: kind, Cause: cause, Brokers: []int32{broker}, Seconds: seconds}
 	}
@@ -26,12 +26,12 @@ func TestJudge(t *testing.T) {
 			[]Fault{{Kind: Offline, Partitions: 1, Seconds: 60}, {Kind: DiskFull, Seconds: 2}}},
 		{`"new" for 1s`, []Fault{{Kind: "new", Seconds: 1}}},
 	} {
-		got := Judge(tt.faults)
+		got := Combine(tt.faults)
 		if got.Text != tt.want || got.IsBad() != (tt.faults != nil) {
 			t.Errorf("got %+v, want %q", got, tt.want)
 		}
-		if again := Judge(got.Faults); again.Text != tt.want {
-			t.Errorf("judged again: got %q, want %q", again.Text, tt.want)
+		if again := Combine(got.Faults); again.Text != tt.want {
+			t.Errorf("combined again: got %q, want %q", again.Text, tt.want)
 		}
 	}
 }

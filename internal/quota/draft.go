@@ -44,16 +44,16 @@ func (e *Enforcer) Effects(month *peaks.Month, d report.Draft) ([]report.Effect,
 	if err != nil {
 		return nil, err
 	}
-	j := &judge{view: after, month: month}
-	return report.Each(after.draft.named, func(entity kafka.Entity) report.Effect { return j.effect(before, entity) }), nil
+	fc := &forecaster{view: after, month: month}
+	return report.Each(after.draft.named, func(entity kafka.Entity) report.Effect { return fc.effect(before, entity) }), nil
 }
 
-func (j *judge) effect(before view, entity kafka.Entity) report.Effect {
-	e := j.enforcer
+func (fc *forecaster) effect(before view, entity kafka.Entity) report.Effect {
+	e := fc.enforcer
 	effect := report.Effect{Entity: report.NameOf(entity), Level: e.model.LevelName(e.model.LevelOf(entity))}
 	e.mu.RLock()
-	was, is := before.resolve(entity, before.entities(entity)), j.resolve(entity, j.entities(entity))
-	rates := [...]limits{j.limits(entity, &e.model.Keys[model.Produce]), j.limits(entity, &e.model.Keys[model.Fetch])}
+	was, is := before.resolve(entity, before.entities(entity)), fc.resolve(entity, fc.entities(entity))
+	rates := [...]limits{fc.limits(entity, &e.model.Keys[model.Produce]), fc.limits(entity, &e.model.Keys[model.Fetch])}
 	e.mu.RUnlock()
 	for k := range is {
 		q := report.QuotaEffect{Before: was[k], After: is[k]}
@@ -62,7 +62,7 @@ func (j *judge) effect(before view, entity kafka.Entity) report.Effect {
 			if !x.isSet() || x.entity != entity && !isUser(entity) {
 				return nil
 			}
-			return j.forecast(entity, x, model.Kind(k), nil)
+			return fc.forecast(entity, x, model.Kind(k), nil)
 		}
 		if k < model.Directions {
 			q.Forecast, q.ObservedForecast = forecast(rates[k].enforced), forecast(rates[k].observed)

@@ -19,9 +19,9 @@ import (
 	"kaasd/internal/quota/report"
 )
 
-// judge finds the traffic that a quota binds, and has package peaks forecast it. It takes Enforcer.mu for one
+// forecaster finds the traffic that a quota binds, and passes it to package peaks. It takes Enforcer.mu for one
 // name at a time.
-type judge struct {
+type forecaster struct {
 	view
 	month *peaks.Month
 	// clientIDs lists the measured client IDs by their only user, and shared the others. Both are built on first use.
@@ -30,10 +30,10 @@ type judge struct {
 	trials    map[trialGroup]peaks.Trial // built on first use
 }
 
-// forecast judges a value for the clients of an entity. x is among the limits of that entity. chart, unless it is
-// nil, gets the peaks by which it was judged.
-func (j *judge) forecast(of kafka.Entity, x value, k model.Kind, chart *peaks.Chart) *peaks.Forecast {
-	m := &j.enforcer.model
+// forecast evaluates a value for the clients of an entity. x is among the limits of that entity. chart, unless it is
+// nil, gets the peaks that decide the forecast.
+func (fc *forecaster) forecast(of kafka.Entity, x value, k model.Kind, chart *peaks.Chart) *peaks.Forecast {
+	m := &fc.enforcer.model
 	level := m.LevelOf(x.entity)
 	burst := m.Rules[k].WithBurst(x.burst).Burst
 	one := func(t *peaks.Traffic) peaks.Forecast {
@@ -47,35 +47,35 @@ func (j *judge) forecast(of kafka.Entity, x value, k model.Kind, chart *peaks.Ch
 	}
 	var group peaks.Group
 	if m.Levels[level].Owner != model.OwnerUser {
-		for name, t := range j.clientBuckets(of, x, k) {
+		for name, t := range fc.clientBuckets(of, x, k) {
 			if m.Levels[level].OwnsBucket() {
 				return new(one(t))
 			}
 			group.Add(name, one(t))
 		}
-		return new(group.Forecast(j.month, peaks.ClientIDs))
+		return new(group.Forecast(fc.month, peaks.ClientIDs))
 	}
 	ofUser := func(user string) peaks.Forecast {
-		t := j.month.Of(peaks.Users, user)
-		t.HasOthers = j.hasStronger(level, &user, k)
+		t := fc.month.Of(peaks.Users, user)
+		t.HasOthers = fc.hasStronger(level, &user, k)
 		return one(&t)
 	}
 	if model.IsNamed(of.User) {
 		return new(ofUser(of.User.Name))
 	}
-	for _, user := range j.month.Names(peaks.Users, "") {
-		if j.binds(kafka.UserEntity(user), x, k) {
+	for _, user := range fc.month.Names(peaks.Users, "") {
+		if fc.binds(kafka.UserEntity(user), x, k) {
 			group.Add(user, ofUser(user))
 		}
 	}
-	return new(group.Forecast(j.month, peaks.Users))
+	return new(group.Forecast(fc.month, peaks.Users))
 }
 
 // binds reports whether x is the value of its mode for the clients of an entity.
-func (j *judge) binds(clients kafka.Entity, x value, k model.Kind) bool {
-	j.enforcer.mu.RLock()
-	defer j.enforcer.mu.RUnlock()
-	l := j.limits(clients, &j.enforcer.model.Keys[k])
+func (fc *forecaster) binds(clients kafka.Entity, x value, k model.Kind) bool {
+	fc.enforcer.mu.RLock()
+	defer fc.enforcer.mu.RUnlock()
+	l := fc.limits(clients, &fc.enforcer.model.Keys[k])
 	if x.observed {
 		return l.observed.entity == x.entity
 	}
@@ -84,12 +84,12 @@ func (j *judge) binds(clients kafka.Entity, x value, k model.Kind) bool {
 
 // hasStronger reports whether a quota above a level may take some of the clients of a user, or of a client ID if user
 // is nil. Their traffic is in that name's peaks all the same.
-func (j *judge) hasStronger(level int8, user *string, k model.Kind) bool {
-	e := j.enforcer
+func (fc *forecaster) hasStronger(level int8, user *string, k model.Kind) bool {
+	e := fc.enforcer
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	for i := range level {
-		isDrafted := j.draft != nil && j.draft.levels[i]
+		isDrafted := fc.draft != nil && fc.draft.levels[i]
 		switch l := &e.model.Levels[i]; {
 		case e.countByLevel[i] == 0 && !isDrafted:
 		case user != nil && l.Owner == model.OwnerUser: // it takes all of a user's clients or none
@@ -108,8 +108,8 @@ func (j *judge) hasStronger(level int8, user *string, k model.Kind) bool {
 
 // clientBuckets yields the traffic of each token bucket that a value for client IDs gives the clients of an entity. The
 // peaks of a client ID are those of all its users together, so a bucket of one of several users yields nil.
-func (j *judge) clientBuckets(of kafka.Entity, x value, k model.Kind) iter.Seq2[string, *peaks.Traffic] {
-	e := j.enforcer
+func (fc *forecaster) clientBuckets(of kafka.Entity, x value, k model.Kind) iter.Seq2[string, *peaks.Traffic] {
+	e := fc.enforcer
 	level := e.model.LevelOf(x.entity)
 	ownerType := e.model.Levels[level].Owner
 	isPerUser := ownerType == model.OwnerPair || ownerType == model.OwnerUserPrefix
@@ -118,15 +118,15 @@ func (j *judge) clientBuckets(of kafka.Entity, x value, k model.Kind) iter.Seq2[
 		hasShared bool
 	}
 	byOwner := map[kafka.Entity]members{}
-	for _, id := range j.candidates(of, x.entity.ClientID) {
-		t := j.month.Of(peaks.ClientIDs, id)
+	for _, id := range fc.candidates(of, x.entity.ClientID) {
+		t := fc.month.Of(peaks.ClientIDs, id)
 		user, isOnly := t.User()
 		client := kafka.Entity{User: of.User, ClientID: kafka.Named(id)}
 		if isOnly {
 			client.User = kafka.Named(user)
 		}
 		isOfAnother := model.IsNamed(of.User) && client.User != of.User
-		if isOfAnother || !j.binds(client, x, k) {
+		if isOfAnother || !fc.binds(client, x, k) {
 			continue
 		}
 		owner := e.ownerOf(x, client)
@@ -135,9 +135,9 @@ func (j *judge) clientBuckets(of kafka.Entity, x value, k model.Kind) iter.Seq2[
 	return func(yield func(string, *peaks.Traffic) bool) {
 		for _, owner := range slices.SortedFunc(maps.Keys(byOwner), model.CompareEntities) {
 			m := byOwner[owner]
-			t := new(j.month.Of(peaks.ClientIDs, m.ids...))
-			t.MayLack = t.MayLack || owner.ClientID.Prefix && j.month.IsIncomplete(peaks.ClientIDs)
-			t.HasOthers = m.hasShared && j.hasStronger(level, nil, k)
+			t := new(fc.month.Of(peaks.ClientIDs, m.ids...))
+			t.MayLack = t.MayLack || owner.ClientID.Prefix && fc.month.IsIncomplete(peaks.ClientIDs)
+			t.HasOthers = m.hasShared && fc.hasStronger(level, nil, k)
 			name := owner.ClientID.Name
 			if isPerUser && m.hasShared {
 				t = nil
@@ -152,32 +152,32 @@ func (j *judge) clientBuckets(of kafka.Entity, x value, k model.Kind) iter.Seq2[
 }
 
 // candidates returns the measured client IDs that match a name, and that the user of an entity may have used.
-func (j *judge) candidates(of kafka.Entity, id kafka.EntityName) []string {
+func (fc *forecaster) candidates(of kafka.Entity, id kafka.EntityName) []string {
 	if model.IsNamed(id) && !id.Prefix {
 		return []string{model.TruncateClientID(id.Name)}
 	}
 	if !model.IsNamed(of.User) {
-		return j.month.Names(peaks.ClientIDs, id.Name)
+		return fc.month.Names(peaks.ClientIDs, id.Name)
 	}
-	if j.clientIDs == nil {
-		j.clientIDs = map[string][]string{}
-		for _, name := range j.month.Names(peaks.ClientIDs, "") {
-			if user, isOnly := j.month.Of(peaks.ClientIDs, name).User(); isOnly {
-				j.clientIDs[user] = append(j.clientIDs[user], name)
+	if fc.clientIDs == nil {
+		fc.clientIDs = map[string][]string{}
+		for _, name := range fc.month.Names(peaks.ClientIDs, "") {
+			if user, isOnly := fc.month.Of(peaks.ClientIDs, name).User(); isOnly {
+				fc.clientIDs[user] = append(fc.clientIDs[user], name)
 			} else {
-				j.shared = append(j.shared, name)
+				fc.shared = append(fc.shared, name)
 			}
 		}
 	}
-	ids := slices.DeleteFunc(slices.Clone(j.clientIDs[of.User.Name]), func(name string) bool { return !strings.HasPrefix(name, id.Name) })
+	ids := slices.DeleteFunc(slices.Clone(fc.clientIDs[of.User.Name]), func(name string) bool { return !strings.HasPrefix(name, id.Name) })
 	// One shared ID is enough to keep the quota from fitting, and all of them for each user would be slow.
-	if i, _ := slices.BinarySearch(j.shared, id.Name); i < len(j.shared) && strings.HasPrefix(j.shared[i], id.Name) {
-		ids = append(ids, j.shared[i])
+	if i, _ := slices.BinarySearch(fc.shared, id.Name); i < len(fc.shared) && strings.HasPrefix(fc.shared[i], id.Name) {
+		ids = append(ids, fc.shared[i])
 	}
 	return ids
 }
 
-// Try judges another rate or burst for an entity, as a command would set them. It changes nothing.
+// Try forecasts another rate or burst for an entity, as a command would set them. It changes nothing.
 func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, error) {
 	entity, invalid := e.model.ParseEntity(model.ComponentsOf(q.Entity.Entity()))
 	if invalid != nil || entity.IP.Present {
@@ -194,7 +194,7 @@ func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, err
 	x.burst = cmp.Or(q.Burst, x.burst, e.model.Rules[q.Kind].Burst)
 	d := &draft{overrides: map[kafka.Entity]Setting{entity: {Limits: model.Limits{key.Name: x.limit}}}}
 	d.levels[e.model.LevelOf(entity)] = true
-	j := judge{view: view{enforcer: e, base: e.base, draft: d}, month: month}
+	fc := forecaster{view: view{enforcer: e, base: e.base, draft: d}, month: month}
 	_, hasOverride := l.override.Get(key.Name)
 	tried := report.Tried{
 		BurstSeconds: x.burst.Seconds(), InFile: q.InFile, ObservedInFile: l.files[0].observed.Observe,
@@ -203,7 +203,7 @@ func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, err
 	e.mu.RUnlock()
 
 	tried.Chart = month.NewChart(x.burst)
-	tried.Forecast = j.forecast(entity, x, q.Kind, tried.Chart)
+	tried.Forecast = fc.forecast(entity, x, q.Kind, tried.Chart)
 	if x.limit < math.MaxFloat64 {
 		tried.Rate = x.limit
 		tried.Forecast.Text = tried.Forecast.String()
@@ -212,7 +212,7 @@ func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, err
 }
 
 // AuditForecast returns a field for the audit line of a change, with the verdicts of the entity's own byte rates. They are
-// judged only if the line is written.
+// computed only if the line is written.
 func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field {
 	return zap.Inline(zapcore.ObjectMarshalerFunc(func(out zapcore.ObjectEncoder) error {
 		if entity.IP.Present || e.model.LevelOf(entity) == model.NoLevel {
@@ -222,15 +222,15 @@ func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field {
 		month.Snapshots = append(month.Snapshots, e.shared.snapshot(report.SelectionOf(entity)))
 		for k := range model.Kind(model.Directions) {
 			e.mu.RLock()
-			j := judge{view: e.present(), month: month}
-			l := j.limits(entity, &e.model.Keys[k])
+			fc := forecaster{view: e.present(), month: month}
+			l := fc.limits(entity, &e.model.Keys[k])
 			e.mu.RUnlock()
 			for i, x := range [...]value{l.enforced, l.observed} {
 				if x.entity != entity {
 					continue
 				}
 				// One broker of a cluster can prove a throttle, but nothing else.
-				if f := j.forecast(entity, x, k, nil); f.Verdict == peaks.Throttles || !e.options.Clustered {
+				if f := fc.forecast(entity, x, k, nil); f.Verdict == peaks.Throttles || !e.options.Clustered {
 					out.AddString([...]string{"forecast_", "forecast_observed_"}[i]+k.String(), f.Verdict)
 				}
 			}

@@ -56,7 +56,7 @@ func wantPrefix(t *testing.T, what, got, want string) {
 	}
 }
 
-func TestForecastJudgesTheNamesThatAQuotaBinds(t *testing.T) {
+func TestForecastCoversTheNamesThatAQuotaBinds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := running(t, DefaultOptions())
 		sendFor(e, "a", "etl-1", 10<<10)

@@ -29,22 +29,22 @@ func (e *Enforcer) Review(month *peaks.Month, q report.ReviewQuery) (report.Revi
 	slices.Sort(users)
 	slices.SortFunc(entities.others, model.CompareEntities)
 
-	j := &judge{view: v, month: month}
+	fc := &forecaster{view: v, month: month}
 	rows := report.NewReviewRows(q, month)
 	for _, user := range slices.Compact(users) {
 		if entity := kafka.UserEntity(user); q.Matches(entity) {
-			rows.Add(j.review(entity, false))
+			rows.Add(fc.review(entity, false))
 		}
 	}
 	for _, entity := range slices.Compact(entities.others) {
 		if q.Matches(entity) {
-			rows.Add(j.review(entity, false))
+			rows.Add(fc.review(entity, false))
 		}
 	}
 	r := rows.Review()
 	if q.Limit > 0 {
 		for i, row := range r.Entities {
-			r.Entities[i] = j.review(row.Entity.Entity(), true)
+			r.Entities[i] = fc.review(row.Entity.Entity(), true)
 		}
 	}
 	e.shared.mu.Lock()
@@ -86,27 +86,27 @@ func (v view) entitiesWithRates() (r ratedEntities) {
 }
 
 // review returns the row of an entity. For the web UI, it also has the charts and the sentences.
-func (j *judge) review(entity kafka.Entity, forUI bool) report.Reviewed {
+func (fc *forecaster) review(entity kafka.Entity, forUI bool) report.Reviewed {
 	row := report.Reviewed{Entity: report.NameOf(entity)}
-	traffic := j.month.Of(peaks.ClientIDs)
+	traffic := fc.month.Of(peaks.ClientIDs)
 	switch id := entity.ClientID; {
 	case isUser(entity):
-		traffic = j.month.Of(peaks.Users, entity.User.Name)
-		row.Pool = j.enforcer.poolOf(entity.User.Name)
+		traffic = fc.month.Of(peaks.Users, entity.User.Name)
+		row.Pool = fc.enforcer.poolOf(entity.User.Name)
 	case model.IsNamed(id):
-		traffic = j.month.Of(peaks.ClientIDs, j.candidates(entity, id)...)
+		traffic = fc.month.Of(peaks.ClientIDs, fc.candidates(entity, id)...)
 	}
 	row.LastActiveAt = traffic.LastActiveAt()
-	row.Produce = j.reviewRate(entity, traffic, model.Produce, forUI)
-	row.Fetch = j.reviewRate(entity, traffic, model.Fetch, forUI)
+	row.Produce = fc.reviewRate(entity, traffic, model.Produce, forUI)
+	row.Fetch = fc.reviewRate(entity, traffic, model.Fetch, forUI)
 	return row
 }
 
 // reviewRate returns one direction of a row, or nil.
-func (j *judge) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.Kind, forUI bool) *report.ReviewedRate {
-	e := j.enforcer
+func (fc *forecaster) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.Kind, forUI bool) *report.ReviewedRate {
+	e := fc.enforcer
 	e.mu.RLock()
-	l := j.limits(entity, &e.model.Keys[k])
+	l := fc.limits(entity, &e.model.Keys[k])
 	expiry := e.expiryOf(&l)
 	e.mu.RUnlock()
 	peak := traffic.Peak(k)
@@ -116,7 +116,7 @@ func (j *judge) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.K
 	rate := &report.ReviewedRate{Peak: peak, Limited: traffic.Limited(k)}
 	rate.ExcessBytes, rate.LastExcessAt = 0, time.Time{} // those of a name include pools, topic rules and earlier values
 	if forUI {
-		rate.Chart = j.month.NewChart(e.model.Rules[k].Burst)
+		rate.Chart = fc.month.NewChart(e.model.Rules[k].Burst)
 		rate.Chart.Include(traffic, k)
 	}
 	reviewed := func(x value) *report.ReviewedLimit {
@@ -128,11 +128,11 @@ func (j *judge) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.K
 			limit.Level = e.levelOf(x)
 		}
 		if !forUI {
-			limit.Forecast = j.forecast(entity, x, k, nil)
+			limit.Forecast = fc.forecast(entity, x, k, nil)
 			return limit
 		}
-		rate.Chart = j.month.NewChart(e.model.Rules[k].WithBurst(x.burst).Burst)
-		limit.Forecast = j.forecast(entity, x, k, rate.Chart)
+		rate.Chart = fc.month.NewChart(e.model.Rules[k].WithBurst(x.burst).Burst)
+		limit.Forecast = fc.forecast(entity, x, k, rate.Chart)
 		limit.Forecast.Text = limit.Forecast.String()
 		return limit
 	}
@@ -142,9 +142,9 @@ func (j *judge) reviewRate(entity kafka.Entity, traffic peaks.Traffic, k model.K
 		rate.Enforced.EndsAt, rate.Enforced.Then = expiry.At, expiry.Then
 	}
 	if rate.Observed != nil {
-		t := j.trial(entity, l.observed, k)
-		rate.Observed.TriedSince = j.month.Time(t.Since)
-		rate.ExcessBytes, rate.LastExcessAt = float64(t.Excess), j.month.Time(t.ExcessAt)
+		t := fc.trial(entity, l.observed, k)
+		rate.Observed.TriedSince = fc.month.Time(t.Since)
+		rate.ExcessBytes, rate.LastExcessAt = float64(t.Excess), fc.month.Time(t.ExcessAt)
 	}
 	return rate
 }

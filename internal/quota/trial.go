@@ -123,27 +123,27 @@ func (e *Enforcer) dropStaleTrials(wall time.Time) {
 }
 
 // trial returns what all brokers have counted of an observed value, for the clients of an entity.
-func (j *judge) trial(of kafka.Entity, x value, k model.Kind) (sum peaks.Trial) {
-	e := j.enforcer
+func (fc *forecaster) trial(of kafka.Entity, x value, k model.Kind) (sum peaks.Trial) {
+	e := fc.enforcer
 	quota := e.trialOf(x, k)
 	level := &e.model.Levels[quota.Level]
 	if level.OwnsBucket() || level.Owner == model.OwnerUser && model.IsNamed(of.User) {
-		return j.month.Trial(peaks.TrialKey{Owner: e.ownerOf(x, of), Kind: k}, quota)
+		return fc.month.Trial(peaks.TrialKey{Owner: e.ownerOf(x, of), Kind: k}, quota)
 	}
-	if j.trials == nil {
-		j.trials = map[trialGroup]peaks.Trial{}
-		for key, t := range j.month.Trials {
+	if fc.trials == nil {
+		fc.trials = map[trialGroup]peaks.Trial{}
+		for key, t := range fc.month.Trials {
 			if int(t.Level) >= len(e.model.Levels) || e.model.Levels[t.Level].OwnsBucket() {
 				continue
 			}
 			g := trialGroup{e.model.Levels[t.Level].Stored(key.Owner.User.Name, key.Owner.ClientID.Name), "", key.Kind, t.Rate, t.Burst}
-			j.trials[g] = j.trials[g].Plus(t)
+			fc.trials[g] = fc.trials[g].Plus(t)
 			if g.user = key.Owner.User.Name; g.user != "" {
-				j.trials[g] = j.trials[g].Plus(t)
+				fc.trials[g] = fc.trials[g].Plus(t)
 			}
 		}
 	}
-	return j.trials[trialGroup{x.entity, of.User.Name, k, quota.Rate, quota.Burst}]
+	return fc.trials[trialGroup{x.entity, of.User.Name, k, quota.Rate, quota.Burst}]
 }
 
 // trialGroup identifies the token buckets of a default: those of one user, or all.

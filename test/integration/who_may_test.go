@@ -53,8 +53,8 @@ const (
 // The broker only sees these addresses. Every connection is to loopback.
 const containerHost, container, otherContainer = "192.0.2.1", "192.0.2.5", "192.0.2.9"
 
-// stranger has the rights of a client without a login that is not local.
-var stranger = [5]string{administer, useTopics, useTopics, nothing, administer}
+// remoteAnonymous has the rights of a client without a login that is not local.
+var remoteAnonymous = [5]string{administer, useTopics, useTopics, nothing, administer}
 
 var waysToConnect = []struct {
 	name    string
@@ -63,13 +63,13 @@ var waysToConnect = []struct {
 }{
 	{"no login, from loopback", overLoopback, [5]string{administer, administer, useTopics, nothing, administer}},
 	{"no login, from IPv6 loopback", anonymousBetween("::1", "::1"), [5]string{administer, administer, useTopics, nothing, administer}},
-	{"no login, from elsewhere", anonymousBetween(otherContainer, container), stranger},
-	{"no login, from elsewhere to loopback", anonymousBetween(otherContainer, "127.0.0.1"), stranger},
+	{"no login, from elsewhere", anonymousBetween(otherContainer, container), remoteAnonymous},
+	{"no login, from elsewhere to loopback", anonymousBetween(otherContainer, "127.0.0.1"), remoteAnonymous},
 	// The first two look like the container's host, to which the broker advertises localhost.
-	{"no login, from another machine through docker-proxy", anonymousBetween(containerHost, container), stranger},
-	{"no login, from another container through a published port", anonymousBetween(containerHost, container), stranger},
-	{"no login, through Istio's sidecar", anonymousBetween("127.0.0.6", container), stranger},
-	{"no login, through an advertised HAProxy", throughAdvertisedProxy, stranger},
+	{"no login, from another machine through docker-proxy", anonymousBetween(containerHost, container), remoteAnonymous},
+	{"no login, from another container through a published port", anonymousBetween(containerHost, container), remoteAnonymous},
+	{"no login, through Istio's sidecar", anonymousBetween("127.0.0.6", container), remoteAnonymous},
+	{"no login, through an advertised HAProxy", throughAdvertisedProxy, remoteAnonymous},
 	// A proxy that the listener does not advertise is the first row.
 	{"admin's password", byPassword("admin"), [5]string{noListener, administer, administer, administer, administer}},
 	{"alice's password", byPassword("alice"), [5]string{noListener, useTopics, useTopics, nothing, administer}},
@@ -385,7 +385,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 	}
 }
 
-func TestDenialOfAStrangerNamesTheRemedies(t *testing.T) {
+func TestDenialOfARemoteAnonymousClientNamesTheRemedies(t *testing.T) {
 	t.Parallel()
 	b := startAccessBroker(t, 1, "admin", "alice")
 	// The web UI, which is open on the container's host, must not suggest commands without a login.

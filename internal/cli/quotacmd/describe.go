@@ -36,7 +36,7 @@ func newQuotaDescribe(a *app.App) *cobra.Command {
 	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: app.NoArgs, RunE: d.run}
 	c.Long = "List the enforced quotas, or those of one entity. --usage also has the observed\nones.\n\n" + usageHelp
 	c.Flags().BoolVar(&d.usage, "usage", false, "show each login's quotas beside its peak rates, forecasts, throttled time and excess")
-	c.Flags().StringVar(&d.file, "file", "", "with --usage, judge the quotas of this credentials file in place of the loaded ones")
+	c.Flags().StringVar(&d.file, "file", "", "with --usage, evaluate the quotas of this credentials file in place of the loaded ones")
 	addQuotaFlags(c, &d.target)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials or policy file) and override (API) values; uses kaasd's HTTP endpoint")

@@ -59,7 +59,7 @@ func TestDescribeSaysWhenAThrottleWas(t *testing.T) {
 func TestFaultReplacesTheAdviceOnSyncs(t *testing.T) {
 	for want, faults := range map[bool][]health.Fault{true: nil, false: {{Kind: health.DiskFull}}} {
 		var out strings.Builder
-		s := tenantadmin.Status{Waiting: turns.Waiting{For: "sync", Share: 0.9}, Health: health.Judge(faults)}
+		s := tenantadmin.Status{Waiting: turns.Waiting{For: "sync", Share: 0.9}, Health: health.Combine(faults)}
 		printTenantStatus(app.New(app.Options{Stdout: &out}), &stored.Tenant{}, s)
 		if strings.Contains(out.String(), "send without waiting") != want || strings.HasPrefix(out.String(), "tenant") != want {
 			t.Errorf("faults %v: got\n%s\nwant the advice instead of the verdict: %t", faults, &out, want)

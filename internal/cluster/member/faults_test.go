@@ -14,7 +14,7 @@ import (
 
 func (c *testCluster) wantVerdict(id kafka.BrokerID, pattern string) {
 	c.t.Helper()
-	if got := health.Judge(c.brokers[id].Faults()).Text; !regexp.MustCompile("^" + pattern + "$").MatchString(got) {
+	if got := health.Combine(c.brokers[id].Faults()).Text; !regexp.MustCompile("^" + pattern + "$").MatchString(got) {
 		c.t.Errorf("broker %d: got the verdict %q, want %q", id, got, pattern)
 	}
 }

@@ -17,8 +17,8 @@ import (
 // maxAuditedParts limits the components of an entity in the audit log.
 const maxAuditedParts = 8
 
-// maxJudged limits the entries of a request whose audit lines have a forecast, so that a large one is not delayed.
-const maxJudged = 100
+// maxForecasts limits the entries of a request whose audit lines have a forecast, so that a large one is not delayed.
+const maxForecasts = 100
 
 // auditQuota logs an applied, validated or rejected quota change.
 func auditQuota(c *request.Call, r quota.Result, validateOnly bool, forecast zap.Field) {

@@ -52,7 +52,7 @@ func (f *inFlight) add(at time.Time, largestBatch int) (wait time.Duration, end 
 		f.peak = f.now
 		f.peakLeft = peakRequests
 	}
-	hasRoom := largestBatch < fullBatch && largestBatch != f.lastBatch
+	canGrow := largestBatch < fullBatch && largestBatch != f.lastBatch
 	f.lastBatch = largestBatch
 	start, end := f.sentAt, f.releasedAt
 	f.sentAt = at
@@ -67,7 +67,7 @@ func (f *inFlight) add(at time.Time, largestBatch int) (wait time.Duration, end 
 		f.paced += 1.0 / pacedRequests
 	}
 	f.gap, f.period = gap, period
-	if gap > min(wait, maxSyncGap) || f.paced > pacedShare || f.peak >= batchingPeak && hasRoom {
+	if gap > min(wait, maxSyncGap) || f.paced > pacedShare || f.peak >= batchingPeak && canGrow {
 		return 0, end
 	}
 	return wait, end

@@ -10,7 +10,7 @@ import (
 // sender describes a producer on one connection.
 type sender struct {
 	batch  int           // bytes
-	room   int           // the most bytes that a batch has beyond that
+	spread int           // the most bytes that a batch has beyond that
 	window int           // requests in flight; 0 for any number
 	pause  time.Duration // before each request, or between two if it never waits
 	random bool          // the pauses are exponential
@@ -45,7 +45,7 @@ func (s sender) share(r *rand.Rand) float64 {
 			respond()
 		}
 		time.Sleep(time.Until(next))
-		wait, _ := f.add(time.Now(), s.batch+r.IntN(s.room+1))
+		wait, _ := f.add(time.Now(), s.batch+r.IntN(s.spread+1))
 		waited += wait
 		responses = append(responses, time.Now().Add(vary(s.sync, 0.2)))
 	}
@@ -58,17 +58,17 @@ func TestOnlyClientsThatStopSendingWaitForSyncs(t *testing.T) {
 		sender
 		least, most float64
 	}{
-		"waits for each record":             {sender{window: 1, pause: ms / 10, sync: 2 * ms}, 0.9, 1},
-		"waits, with linger.ms":             {sender{window: 1, pause: 6 * ms, sync: 10 * ms}, 0.55, 0.65},
-		"stuck at three":                    {sender{window: 3, pause: ms / 10, sync: 10 * ms}, 0.8, 1},
-		"stuck at five, behind a bucket":    {sender{window: 5, pause: ms / 10, sync: 100 * ms, batch: 16000, room: 300}, 0.9, 1},
-		"stuck at five small batches":       {sender{window: 5, pause: ms / 10, sync: 100 * ms, batch: 2000}, 0.9, 1},
-		"at five, with room in its batches": {sender{window: 5, pause: 5 * ms, sync: 100 * ms, batch: 900, room: 2000}, 0, 0.01},
-		"never waits, fast disk":            {sender{pause: 5 * ms, sync: ms}, 0, 0},
-		"never waits, sync nearly as long":  {sender{pause: 5 * ms, sync: 4 * ms}, 0, 0.02},
-		"never waits, slow disk":            {sender{pause: 5 * ms, sync: 12 * ms}, 0, 0.02},
-		"never waits, at random":            {sender{pause: 10 * ms, random: true, sync: 10 * ms}, 0, 0.05},
-		"keeps up behind a bucket":          {sender{pause: 100 * ms, sync: 85 * ms}, 0, 0.02},
+		"waits for each record":               {sender{window: 1, pause: ms / 10, sync: 2 * ms}, 0.9, 1},
+		"waits, with linger.ms":               {sender{window: 1, pause: 6 * ms, sync: 10 * ms}, 0.55, 0.65},
+		"stuck at three":                      {sender{window: 3, pause: ms / 10, sync: 10 * ms}, 0.8, 1},
+		"stuck at five, behind a bucket":      {sender{window: 5, pause: ms / 10, sync: 100 * ms, batch: 16000, spread: 300}, 0.9, 1},
+		"stuck at five small batches":         {sender{window: 5, pause: ms / 10, sync: 100 * ms, batch: 2000}, 0.9, 1},
+		"at five, with batches that can grow": {sender{window: 5, pause: 5 * ms, sync: 100 * ms, batch: 900, spread: 2000}, 0, 0.01},
+		"never waits, fast disk":              {sender{pause: 5 * ms, sync: ms}, 0, 0},
+		"never waits, sync nearly as long":    {sender{pause: 5 * ms, sync: 4 * ms}, 0, 0.02},
+		"never waits, slow disk":              {sender{pause: 5 * ms, sync: 12 * ms}, 0, 0.02},
+		"never waits, at random":              {sender{pause: 10 * ms, random: true, sync: 10 * ms}, 0, 0.05},
+		"keeps up behind a bucket":            {sender{pause: 100 * ms, sync: 85 * ms}, 0, 0.02},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if got := tt.share(rand.New(rand.NewPCG(1, 2))); got < tt.least || got > tt.most {

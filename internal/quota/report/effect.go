@@ -16,7 +16,7 @@ type Draft struct {
 	Overrides []DraftOverride      `json:"overrides,omitempty"` // in order
 }
 
-// Selection returns the peaks that judge the entities of the draft.
+// Selection returns the peaks that the forecasts of the draft need.
 func (d Draft) Selection() peaks.Selection {
 	s := SelectionOf(Each(d.Overrides, func(o DraftOverride) kafka.Entity { return o.Entity.Entity() })...)
 	s.Users = slices.AppendSeq(s.Users, maps.Keys(d.Users))

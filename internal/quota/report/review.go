@@ -190,7 +190,7 @@ type Tried struct {
 	Overridden     bool `json:"overridden,omitempty"`
 }
 
-// SelectionOf returns the peaks that judge the quotas of some entities.
+// SelectionOf returns the peaks that the forecasts of some entities need.
 func SelectionOf(entities ...kafka.Entity) (s peaks.Selection) {
 	for _, e := range entities {
 		switch id := e.ClientID; {

@@ -27,7 +27,7 @@ type Status struct {
 	ClientIDQuotas bool `json:"client_id_quotas,omitempty"`
 	// Waiting is the tenant's longest wait for a turn. Take the one with the largest share.
 	Waiting turns.Waiting `json:"waiting,omitzero"`
-	// Faults are what the broker knows to be wrong. Combine them with health.Judge.
+	// Faults are what the broker knows to be wrong. Pass those of all brokers to health.Combine.
 	Faults []health.Fault `json:"faults,omitempty"`
 	// TotalRetention is set if the tenant has one. Combine it with Plus.
 	TotalRetention *RetentionStatus `json:"total_retention,omitempty"`

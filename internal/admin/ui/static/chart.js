@@ -136,7 +136,8 @@ export class Chart {
     const entries = this.#layers.map((layer) => {
       const value = layer.values.at(this.#plot?.cursor.idx ?? -1);
       const mark = layer.dashed ? h("path", { d: "M0 4h4v2H0zM6 4h4v2H6z" }) : h("rect", { width: 10, height: 10, rx: 3 });
-      return h("span", {}, h("svg", { fill: layer.color }, mark), name(layer.label), " ", dim(typeof value === "number" ? (layer.dashed ? limitRate : rate)(value) : "-"));
+      const format = layer.dashed ? limitRate : rate;
+      return h("span", {}, h("svg", { fill: layer.color }, mark), name(layer.label), " ", dim(typeof value === "number" ? format(value) : "-"));
     });
     render(this.#legend, ...entries, entries.length === 0 && dim("No traffic"));
   }

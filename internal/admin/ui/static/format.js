@@ -71,7 +71,11 @@ export const clock = (seconds) => new Date(seconds * 1000).toTimeString().slice(
  * Formats one of the broker's timestamps in the browser's time zone, and names that.
  * @param {string} at
  */
-export const localTime = (at) => `${new Date(at).toLocaleString("sv-SE")} ${new Date(at).toLocaleTimeString("en-US", { timeZoneName: "short" }).split(" ").at(-1)}`;
+export function localTime(at) {
+  const date = new Date(at);
+  const zone = date.toLocaleTimeString("en-US", { timeZoneName: "short" }).split(" ").at(-1);
+  return `${date.toLocaleString("sv-SE")} ${zone}`;
+}
 
 /**
  * Formats a limit in the unit of its quota.

@@ -17,7 +17,7 @@ func TestFaultReplacesTheAdviceOnSyncs(t *testing.T) {
 	if !advises() {
 		t.Errorf("healthy: got %q, want advice", r.problemLines())
 	}
-	r.Health = health.Judge([]health.Fault{{Kind: health.DiskFull}})
+	r.Health = health.Combine([]health.Fault{{Kind: health.DiskFull}})
 	if advises() {
 		t.Errorf("with a fault: got %q, want no advice", r.problemLines())
 	}

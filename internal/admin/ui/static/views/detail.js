@@ -58,7 +58,8 @@ async function adviceList(client, snapshot) {
   const { usage } = snapshot;
   const bottlenecks = await getBottlenecks(snapshot);
   const last = client.last_throttled_at;
-  const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : await lastThrottleOfMonth(client.user);
+  const requests = plural(client.throttled_requests, "throttled request");
+  const summary = last ? `${requests}, the last ${elapsed(last, usage.as_of)} ago` : await lastThrottleOfMonth(client.user);
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
   if (client.rejected && client.throttled_share + client.produce.rate + client.fetch.rate === 0) quotas.clear();
   const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, snapshot, bottlenecks)));

@@ -1,4 +1,4 @@
-// One entity's month against a limit. The broker judges each rate and burst that is typed.
+// One entity's month against a limit. The broker evaluates each rate and burst that is typed.
 /** @import { Child } from "../dom.js" */
 /** @import { Direction, Entity, Reviewed, Snapshot, Status, Tried } from "../schema.js" */
 import { BadRequest, get } from "../api.js";
@@ -50,8 +50,9 @@ export async function showQuotaDetail({ status }, { entity, direction }, row) {
 function describeForecast({ rate, burst_seconds, per_broker, forecast }) {
   const burst = `${per_broker ? " per broker" : ""} with a burst of ${burst_seconds} s`;
   if (!rate) {
-    const lowest = forecast.fits_from > 0 ? [strong(exactRate(forecast.fits_from)), `${burst} would have fitted.`] : [`No rate is known to fit: ${forecast.reason}.`];
-    return [h("p", {}, ...lowest), hint("Type a rate, with room to grow. A longer burst lets a client that sends in batches have a lower rate.")];
+    const { fits_from, reason } = forecast;
+    const lowest = fits_from > 0 ? [strong(exactRate(fits_from)), `${burst} would have fitted.`] : [`No rate is known to fit: ${reason}.`];
+    return [h("p", {}, ...lowest), hint("Type a rate, with some headroom. A longer burst lets a client that sends in batches have a lower rate.")];
   }
   const names = forecast.worst?.filter((w) => w.verdict !== "fits") ?? [];
   const worst = table(names, [

@@ -28,7 +28,11 @@ const columns = [
   { title: "Month", cell: ({ rate }) => rate?.chart && monthBars(rate.chart, (rate.enforced ?? rate.observed)?.limit) },
   { title: "Peak of 60 s", number: true, cell: (row) => (row.rate?.peak ? rate(row.rate.peak) : dim("-")) },
   { title: "Forecast", cell: forecastCell },
-  { title: "Last throttle", number: true, cell: ({ rate, review }) => (rate?.last_throttled_at ? `${elapsed(rate.last_throttled_at, review.as_of)} ago` : dim("-")) },
+  {
+    title: "Last throttle",
+    number: true,
+    cell: ({ rate, review }) => (rate?.last_throttled_at ? `${elapsed(rate.last_throttled_at, review.as_of)} ago` : dim("-")),
+  },
 ];
 
 /** @param {Row} row */
