@@ -37,7 +37,7 @@ configs_as() { # configs_as USER ARGS...
 
 scenarios() {
   local version=$1 out
-  start_broker --credentials-file "$work/credentials.json"
+  start_broker --quota-model user --credentials-file "$work/credentials.json"
 
   out=$(configs --alter --entity-type users --entity-name bob --add-config producer_byte_rate=1048576)
   same "$version: add a quota" "Completed updating config for user bob." "$out"
@@ -95,14 +95,14 @@ scenarios() {
 lives() {
   local out file=$work/live.json
   cp "$work/credentials.json" "$file"
-  start_broker --credentials-file "$file"
+  start_broker --quota-model user --credentials-file "$file"
   configs --alter --user alice --add-config producer_byte_rate=7000 >/dev/null
   sed 's/4096/5000/' "$work/credentials.json" >"$file.new" && mv "$file.new" "$file"
   for _ in $(seq 400); do grep -q 'credentials reloaded' "$broker_log" && break; sleep 0.05; done
   out=$(configs --describe --entity-type users)
   same "an override stays and the changed file shows" "Quota configs for user-principal 'alice' are producer_byte_rate=7000.0
 Quota configs for user-principal 'carol' are producer_byte_rate=5000.0, consumer_byte_rate=8192.0" "$out"
-  start_broker --credentials-file "$file" --authorizer-class-name acl --super-users User:alice
+  start_broker --quota-model user --credentials-file "$file" --authorizer-class-name acl --super-users User:alice
   same "an override is gone after a restart" "Quota configs for user-principal 'carol' are producer_byte_rate=5000.0, consumer_byte_rate=8192.0" \
     "$(configs_as alice --describe --entity-type users)"
   refused "describe without the right" 'ClusterAuthorizationException' --describe --entity-type users
@@ -124,7 +124,7 @@ refused() { # refused NAME PATTERN ARGS...
 probe() {
   local limit=10000000 connections=4 version out
   single_node || connections=32 # requests wait for uploads, so the limit needs more in flight
-  start_broker --credentials-file "$work/credentials.json"
+  start_broker --quota-model user --credentials-file "$work/credentials.json"
   has "probe: alice cannot change her own quota" "$(configs_as alice --alter --user alice --add-config producer_byte_rate=1)" 'ClusterAuthorizationException'
   configs_as admin --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
   [ "${PROBE_SECONDS:-}" = 0 ] || hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \

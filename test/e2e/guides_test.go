@@ -113,7 +113,7 @@ func TestGuides(t *testing.T) {
 		want        []string
 	}{
 		{"getting-started", realKafkaTools, []string{
-			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +10\.0 MiB/s`,
+			`(?s)created tenant shop.*\norders +1 .*\nshop\.orders +1 .*\nproduce +\S+ \S+ +10 MiB/s`,
 			`added shop\.checkout`, `produced 1 record to orders`, `(?m)^hello$`,
 			`producer_byte_rate +none +-> 1 MiB/s`, `produced .* throttled for`,
 			`shop\.checkout .* throttled \d+% by a produce quota`, `produce +1 MiB/s +user +override`,

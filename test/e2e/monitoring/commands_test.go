@@ -60,12 +60,12 @@ func TestOfferedCommandsWork(t *testing.T) {
 	}
 }
 
-// With the default settings, each broker has its own overrides, and only admin may set them.
+// In the user model, each broker has its own overrides. By default, only admin may set them.
 func TestOfferedOverrideReachesAllBrokers(t *testing.T) {
 	t.Parallel()
 	users := strings.Replace(fileUser, "[", `[{"username": "admin", "authType": "plain", "plainPassword": "test-secret"},`, 1)
 	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--cluster-shards=2", "--sasl-enabled-mechanisms=PLAIN",
-		"--credentials-file", writeFile(t, t.TempDir(), "credentials.json", users))
+		"--quota-model=user", "--credentials-file", writeFile(t, t.TempDir(), "credentials.json", users))
 	for range 2 {
 		n := c.AddNode()
 		n.LoginAddress = n.Address
