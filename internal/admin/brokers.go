@@ -195,7 +195,7 @@ func (s *Server) ServePeer(ctx context.Context, path, query string) ([]byte, err
 		return encoded, nil
 	}
 	var body bytes.Buffer
-	err := encodeJSON(&body, part)
+	err := encodeJSON(&body, part, 0)
 	return body.Bytes(), err
 }
 

@@ -12,16 +12,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// jsonReply is the reply with the value v.
+// jsonReply is the reply with the value v. It keeps what it encodes to find its size, and goes on from there.
 func jsonReply(v any) reply {
+	var begun pieces
 	return reply{
 		bytes: func(most int64) int64 {
 			const memoryPerByte = 2 // of JSON
-			size := sizeCounter{most: most / memoryPerByte}
-			_ = encodeJSON(&size, v) // fails above most
-			return size.total * memoryPerByte
+			begun.most = most / memoryPerByte
+			if encodeJSON(&begun, v, 0) == nil { // it fails above most
+				v = nil // so that the reply does not hold both
+			}
+			return begun.total * memoryPerByte
 		},
-		write: func(w http.ResponseWriter) { writeJSON(w, v) },
+		write: func(w http.ResponseWriter) { writeJSON(w, v, begun.list...) },
 	}
 }
 
@@ -33,39 +36,49 @@ func errorReply(code int, err error) reply {
 	}
 }
 
-// sizeCounter counts bytes, and fails once they exceed most.
-type sizeCounter struct{ total, most int64 }
-
-func (c *sizeCounter) Write(p []byte) (int, error) {
-	c.total += int64(len(p))
-	if c.total > c.most {
-		return 0, errors.New("too large")
-	}
-	return len(p), nil
+// pieces keeps each write, and fails once they exceed most bytes.
+type pieces struct {
+	list        [][]byte
+	total, most int64
 }
 
-// writeJSON writes v and a trailing newline.
-func writeJSON(w http.ResponseWriter, v any) {
+func (p *pieces) Write(b []byte) (int, error) {
+	p.list = append(p.list, bytes.Clone(b))
+	p.total += int64(len(b))
+	if p.total > p.most {
+		return len(b), errors.New("too large")
+	}
+	return len(b), nil
+}
+
+// writeJSON writes v and a trailing newline. begun has its first pieces, or all of them if v is nil.
+func writeJSON(w http.ResponseWriter, v any, begun ...[]byte) {
 	w.Header().Set("Content-Type", "application/json")
 	buffered := bufio.NewWriterSize(w, 32<<10)
-	if encodeJSON(kafka.EscapeJSON(buffered), v) == nil {
+	escaped := kafka.EscapeJSON(buffered)
+	for _, piece := range begun {
+		_, _ = escaped.Write(piece) // buffered keeps the error
+	}
+	if v == nil || encodeJSON(escaped, v, len(begun)) == nil {
 		_ = buffered.Flush()
 	}
 }
 
 // encodeJSON writes the struct v as json.Encoder does, but its longest list item by item. The Encoder
 // holds its whole output, which takes several times the memory of the value while it grows.
-func encodeJSON(w io.Writer, v any) error {
+// Each write is one piece, and encodeJSON leaves out the first skip pieces.
+func encodeJSON(w io.Writer, v any, skip int) error {
 	var buffer bytes.Buffer
 	encoder := json.NewEncoder(&buffer)
 	encoder.SetEscapeHTML(false)
-	encode := func(v reflect.Value) ([]byte, error) {
+	encode := func(prefix string, v reflect.Value) ([]byte, error) {
 		buffer.Reset()
+		buffer.WriteString(prefix)
 		err := encoder.Encode(v.Interface())
 		return buffer.Bytes(), err
 	}
-	write := func(text []byte, err error) error {
-		if err == nil {
+	write := func(piece int, text []byte, err error) error {
+		if err == nil && piece >= skip {
 			_, err = w.Write(text)
 		}
 		return err
@@ -75,18 +88,19 @@ func encodeJSON(w io.Writer, v any) error {
 	outer.Set(reflect.ValueOf(v))
 	field := longestList(outer)
 	if !field.IsValid() {
-		return write(encode(outer))
+		text, err := encode("", outer)
+		return write(0, text, err)
 	}
 	// The texts with one item and with two first differ where the further items belong.
 	items := field.Slice(0, field.Len())
 	field.Set(items.Slice(0, 1))
-	short, err := encode(outer)
+	short, err := encode("", outer)
 	if err != nil {
 		return err
 	}
 	short = bytes.Clone(short)
 	field.Set(items.Slice(0, 2))
-	long, err := encode(outer)
+	long, err := encode("", outer)
 	if err != nil {
 		return err
 	}
@@ -95,14 +109,12 @@ func encodeJSON(w io.Writer, v any) error {
 		gap++
 	}
 
-	err = write(short[:gap], nil)
-	for i := 1; i < items.Len() && err == nil; i++ {
-		if err = write([]byte{','}, nil); err == nil {
-			item, itemErr := encode(items.Index(i).Addr())
-			err = write(bytes.TrimSuffix(item, []byte{'\n'}), itemErr)
-		}
+	err = write(0, short[:gap], nil)
+	for i := max(skip, 1); i < items.Len() && err == nil; i++ {
+		item, itemErr := encode(",", items.Index(i).Addr())
+		err = write(i, bytes.TrimSuffix(item, []byte{'\n'}), itemErr)
 	}
-	return write(short[gap:], err)
+	return write(items.Len(), short[gap:], err)
 }
 
 // longestList returns the encoded field of a struct that has the most items, if that is at least two.

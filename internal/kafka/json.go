@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -30,7 +31,9 @@ func EscapeJSON(w io.Writer) io.Writer { return jsonEscaper{w} }
 type jsonEscaper struct{ w io.Writer }
 
 func (e jsonEscaper) Write(b []byte) (int, error) {
-	if !bytes.ContainsFunc(b, needsJSONEscape) {
+	// Most JSON is ASCII, and a scan of its bytes is several times as fast as one of its characters.
+	first := slices.IndexFunc(b, func(c byte) bool { return c >= 0x7f })
+	if first < 0 || !bytes.ContainsFunc(b[first:], needsJSONEscape) {
 		return e.w.Write(b)
 	}
 	var out []byte
