@@ -23,6 +23,12 @@ import (
 // It returns all errors joined and logs warnings. It binds no port, watches no
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
+	_, err := loadFiles(cfg, log)
+	return err
+}
+
+// loadFiles is CheckFiles. Its Broker has only the files that are valid.
+func loadFiles(cfg Config, log *zap.Logger) (*Broker, error) {
 	cfg.CredentialsAllowEmpty = false // report an invalid file even if startup tolerates it
 	b := &Broker{cfg: cfg, log: log, reg: metric.NewRegistry()}
 	var clusterErr error
@@ -36,7 +42,7 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 		b.checkStorageLimits()
 		b.warnAboutUnknownUsers(b.credentials.Snapshot())
 	}
-	return err
+	return b, err
 }
 
 // checkStored returns an error if the settings would leave stored tenants, ACLs or quotas without effect.

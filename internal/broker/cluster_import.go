@@ -11,10 +11,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
-	"kaasd/internal/metric"
-	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
 )
@@ -30,18 +29,12 @@ func ImportedPeaks(ctx context.Context, cfg Config) (objects map[string][]byte, 
 }
 
 // ImportedRates returns the byte rates that a cluster with cfg and a single node's metadata would have, by names such as
-// "user alice". It leaves out the broker total, which applies to each broker in both scopes. It calls warn if
-// the brokers would refuse that metadata.
-func ImportedRates(cfg Config, image *metadata.Image, warn func(error)) (map[string]tenant.Rates, error) {
-	b := &Broker{cfg: cfg, log: zap.NewNop(), reg: metric.NewRegistry()}
-	keepPolicy := func(p *policy.Policy) { b.policySources.file = *p }
-	if err := errors.Join(b.openCredentials(), b.openPolicy(keepPolicy), b.openTenantFile()); err != nil {
-		return nil, err
-	}
-	if err := checkStored(&b.cfg, image); err != nil {
-		warn(err)
-	}
-	return b.byteRates(image), nil
+// "user alice". It leaves out the broker total, which applies to each broker in both scopes. An error says
+// why the brokers would not start. The rates are then those of the valid files.
+func ImportedRates(cfg Config, image *metadata.Image) (map[string]tenant.Rates, error) {
+	cfg.DataDir = config.InMemory // the brokers will have other directories
+	b, err := loadFiles(cfg, zap.NewNop())
+	return b.byteRates(image), errors.Join(err, checkStored(&cfg, image))
 }
 
 func (b *Broker) byteRates(image *metadata.Image) map[string]tenant.Rates {
@@ -57,7 +50,11 @@ func (b *Broker) byteRates(image *metadata.Image) map[string]tenant.Rates {
 		p = p.WithStored(b.tenantFile.Tenants())
 	}
 	for _, pool := range p.Pools {
-		add("pool "+pool.Name, pool.Rates)
+		if pool.Stored != nil {
+			add("tenant "+pool.Name, pool.Rates)
+		} else {
+			add("pool "+pool.Name, pool.Rates)
+		}
 	}
 	for _, rule := range p.Topics {
 		add("topic rule "+string(rule.Name), rule.Rates)
@@ -68,8 +65,10 @@ func (b *Broker) byteRates(image *metadata.Image) map[string]tenant.Rates {
 	for entity, quotas := range p.Quotas {
 		add(entity.String(), ratesOf(quotas, p.Bursts[entity]))
 	}
-	for u := range b.credentials.Snapshot().All() {
-		add("user "+u.Username, *cmp.Or(u.Rates, new(ratesOf(u.Quotas, 0))))
+	if b.credentials != nil {
+		for u := range b.credentials.Snapshot().All() {
+			add("user "+u.Username, *cmp.Or(u.Rates, new(ratesOf(u.Quotas, 0))))
+		}
 	}
 	for q := range image.Quotas() {
 		for _, e := range q.Expiring {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.uber.org/zap"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
@@ -50,7 +49,7 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 		return err
 	}
 	defer o.KV.Close()
-	o.Check = func(image *metadata.Image) error { return checkQuotas(a, cfg, image) }
+	o.Check = func(image *metadata.Image) error { return checkQuotas(a, cfg, image, dryRun) }
 	if dryRun {
 		return rehearseImport(a, c.Context(), cfg, o)
 	}
@@ -72,13 +71,14 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 	return nil
 }
 
-// checkQuotas refuses a default that would multiply the byte rates by the number of brokers.
-func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image) error {
-	rates, err := broker.ImportedRates(cfg.Broker, image, func(err error) {
-		a.Note("warning: the brokers will not start with these settings: %v", err)
-	})
-	if err != nil {
+// checkQuotas refuses a default that would multiply the byte rates by the number of brokers. Other problems of the
+// settings fail only a dry run, because the import may run on a machine that lacks the brokers' files.
+func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image, dryRun bool) error {
+	rates, err := broker.ImportedRates(cfg.Broker, image)
+	if err != nil && dryRun {
 		return app.StartError(cfg, err)
+	} else if err != nil {
+		a.Note("warning: the brokers will not start with these settings: %v", err)
 	}
 	names := slices.Sorted(maps.Keys(rates))
 	if len(names) > 0 && cfg.SetBy("quota.scope") == "" {
@@ -105,11 +105,6 @@ func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image) error {
 const nodeTimeout = 5 * time.Second
 
 func rehearseImport(a *app.App, ctx context.Context, cfg *config.Config, o provision.Options) error {
-	settings := cfg.Broker
-	settings.DataDir = config.InMemory // the brokers will have other directories
-	if err := broker.CheckFiles(settings, zap.NewNop()); err != nil {
-		return app.StartError(cfg, err)
-	}
 	result, err := provision.Rehearse(ctx, vfs.OS(), cfg.DataDir, o)
 	if err != nil {
 		return err
