@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -213,37 +214,49 @@ func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, err
 
 // AuditForecast returns a field for the audit line of a change, with the verdicts of the entity's own byte rates. They are
 // computed only if the line is written.
-func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field {
-	return zap.Inline(zapcore.ObjectMarshalerFunc(func(out zapcore.ObjectEncoder) error {
-		if entity.IP.Present || e.model.LevelOf(entity) == model.NoLevel {
-			return nil
-		}
-		month := &peaks.Month{Now: time.Now(), Missing: e.options.Clustered}
-		month.Snapshots = append(month.Snapshots, e.shared.snapshot(report.SelectionOf(entity)))
-		for k := range model.Kind(model.Directions) {
-			e.mu.RLock()
-			fc := forecaster{view: e.present(), month: month}
-			l := fc.limits(entity, &e.model.Keys[k])
-			e.mu.RUnlock()
-			for i, x := range [...]value{l.enforced, l.observed} {
-				if x.entity != entity {
-					continue
-				}
-				// One broker of a cluster can prove a throttle, but nothing else.
-				if f := fc.forecast(entity, x, k, nil); f.Verdict == peaks.Throttles || !e.options.Clustered {
-					out.AddString([...]string{"forecast_", "forecast_observed_"}[i]+k.String(), f.Verdict)
-				}
-			}
-		}
-		return nil
-	}))
+func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field { return e.auditForecasts(entity)[0] }
+
+// AuditResults is AuditForecast for the entity of each result. Only one goroutine at a time may log the fields.
+func (e *Enforcer) AuditResults(results []Result) []zap.Field {
+	return e.auditForecasts(report.Each(results, func(r Result) kafka.Entity {
+		entity, _ := e.model.ParseEntity(r.Components) // a rejected change has no such line
+		return entity
+	})...)
 }
 
-// AuditResult is AuditForecast for the entity of a result.
-func (e *Enforcer) AuditResult(r Result) zap.Field {
-	entity, err := e.model.ParseEntity(r.Components)
-	if err != nil {
-		return zap.Skip()
+// auditForecasts shares one copy of the peaks, because a prefix or a default needs those of all client IDs.
+func (e *Enforcer) auditForecasts(entities ...kafka.Entity) []zap.Field {
+	shared := sync.OnceValue(func() *forecaster {
+		month := &peaks.Month{Now: time.Now(), Missing: e.options.Clustered}
+		month.Snapshots = append(month.Snapshots, e.shared.snapshot(report.SelectionOf(entities...)))
+		e.mu.RLock()
+		defer e.mu.RUnlock()
+		return &forecaster{view: e.present(), month: month}
+	})
+	return report.Each(entities, func(entity kafka.Entity) zap.Field {
+		return zap.Inline(zapcore.ObjectMarshalerFunc(func(out zapcore.ObjectEncoder) error {
+			if !entity.IP.Present && e.model.LevelOf(entity) != model.NoLevel {
+				shared().addVerdicts(out, entity)
+			}
+			return nil
+		}))
+	})
+}
+
+func (fc *forecaster) addVerdicts(out zapcore.ObjectEncoder, entity kafka.Entity) {
+	e := fc.enforcer
+	for k := range model.Kind(model.Directions) {
+		e.mu.RLock()
+		l := fc.limits(entity, &e.model.Keys[k])
+		e.mu.RUnlock()
+		for i, x := range [...]value{l.enforced, l.observed} {
+			if x.entity != entity {
+				continue
+			}
+			// One broker of a cluster can prove a throttle, but nothing else.
+			if f := fc.forecast(entity, x, k, nil); f.Verdict == peaks.Throttles || !e.options.Clustered {
+				out.AddString([...]string{"forecast_", "forecast_observed_"}[i]+k.String(), f.Verdict)
+			}
+		}
 	}
-	return e.AuditForecast(entity)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"regexp"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -195,4 +196,35 @@ func reviewOf(t *testing.T, e *Enforcer) report.Review {
 		t.Fatal(err)
 	}
 	return r
+}
+
+// With 26,000 client IDs, a copy of the peaks for each of 100 entries delayed a request by over 5 s.
+func TestAuditLinesOfOneRequestShareThePeaks(t *testing.T) {
+	e := New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
+	const clientIDs = 1000
+	for i := range clientIDs {
+		e.shared.clients.Peaks.Add(peaks.Client{User: "other", ClientID: fmt.Sprint(i)}, model.Produce, peaks.Sample{Bytes: 1000})
+	}
+	var results []Result
+	for i := range 20 {
+		entity := fmt.Sprint("user=a, client-id-prefix=app-", i)
+		setQuota(t, e, entity, kafka.ProducerByteRate, 1<<20)
+		results = append(results, Result{Components: parts(entity)})
+	}
+	allocated := func(results []Result) uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for _, field := range e.AuditResults(results) {
+			line := zapcore.NewMapObjectEncoder()
+			field.AddTo(line)
+			if got := line.Fields["forecast_produce"]; got != peaks.Unknown {
+				t.Errorf("got the verdict %v, want unknown", got)
+			}
+		}
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if one, all := allocated(results[:1]), allocated(results); all > 5*one {
+		t.Errorf("got %d bytes for %d lines, want less than five times the %d of one", all, len(results), one)
+	}
 }
