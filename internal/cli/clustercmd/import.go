@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -101,9 +100,6 @@ func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image, dryRun b
 	return nil
 }
 
-// nodeTimeout bounds the questions to the running node, without which the dry run succeeds too.
-const nodeTimeout = 5 * time.Second
-
 func rehearseImport(a *app.App, ctx context.Context, cfg *config.Config, o provision.Options) error {
 	result, err := provision.Rehearse(ctx, vfs.OS(), cfg.DataDir, o)
 	if err != nil {
@@ -119,10 +115,8 @@ func rehearseImport(a *app.App, ctx context.Context, cfg *config.Config, o provi
 	return nil
 }
 
-// noteRunningNode says what the move will cost the node's present clients.
+// noteRunningNode says what the move will cost the node's present clients. The dry run succeeds without it too.
 func noteRunningNode(a *app.App, ctx context.Context, cfg *config.Config, clusterID string) error {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
 	var endpoint client.HTTPOptions
 	if err := app.UseEndpointOf(cfg, &endpoint); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -18,21 +19,16 @@ type fencing struct {
 	cause health.Cause
 }
 
-// noteFencing lasts until the next session has started.
-func (m *Member) noteFencing(s *session, cause error) {
-	f := &fencing{at: s.expiry()}
-	switch {
+// loss says when and why a session that is not valid stopped being so.
+func (s *session) loss() *fencing {
+	f := &fencing{at: s.granted.Add(min(time.Duration(s.validFor.Load()), time.Since(s.granted)))}
+	switch cause := context.Cause(s.ctx); {
 	case errors.Is(cause, errStoreUnreachable):
 		f.cause = health.Bucket
-	case errors.Is(cause, errUnregistered), errors.Is(cause, kv.ErrLeaseExpired):
+	case cause == nil, errors.Is(cause, errUnregistered), errors.Is(cause, kv.ErrLeaseExpired):
 		f.cause = health.Etcd
 	}
-	m.fencing.Store(f)
-}
-
-// expiry returns when a session that is not valid stopped being so.
-func (s *session) expiry() time.Time {
-	return s.granted.Add(min(time.Duration(s.validFor.Load()), time.Since(s.granted)))
+	return f
 }
 
 // Faults returns what this broker knows to be wrong with its lease, the other brokers and the leaders. A broker that
@@ -40,7 +36,7 @@ func (s *session) expiry() time.Time {
 func (m *Member) Faults() (faults []health.Fault) {
 	lost := m.fencing.Load()
 	if s := m.session.Load(); s != nil && lost == nil && !s.valid() && !s.leaving.Load() {
-		lost = &fencing{at: s.expiry(), cause: health.Etcd}
+		lost = s.loss()
 	}
 	if lost != nil { // the view may be outdated, so it is no evidence against others
 		return []health.Fault{{Kind: health.NoLease, Cause: lost.cause, Brokers: []int32{int32(m.opts.Self)}, Seconds: health.Since(lost.at)}}
