@@ -156,3 +156,7 @@ func CredentialsReload(memoryLimit int64) int64 { return MaxSoftLimit(memoryLimi
 // SocketBuffers returns how much the kernel's buffers of all client connections may grow; 0 is unlimited.
 // It overlaps the budget of the connections, which is rarely full, and does not lower their limit.
 func SocketBuffers(memoryLimit int64) int64 { return memoryLimit / 4 }
+
+// Fetches returns the memory of the fetches in progress, most of which wait for records. A waiting fetch is a part
+// of what its connection costs, so this overlaps the budget of the connections, as SocketBuffers does.
+func Fetches(memoryLimit int64) int64 { return cmp.Or(memoryLimit/12, 256*mib) }

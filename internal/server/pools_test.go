@@ -12,10 +12,10 @@ import (
 	"kaasd/internal/server/mempool"
 )
 
-// authenticatedUsage sums the two pools of authenticated connections.
+// authenticatedUsage sums the pools of authenticated connections.
 func (p pools) authenticatedUsage() (used int64, waiting int) {
-	produce, other := p.produce.Stats(), p.other.Stats()
-	return produce.Used + other.Used, produce.Waiting + other.Waiting
+	produce, fetch, other := p.produce.Stats(), p.fetch.Stats(), p.other.Stats()
+	return produce.Used + fetch.Used + other.Used, produce.Waiting + fetch.Waiting + other.Waiting
 }
 
 // reservedBytes includes the overflow slot.
@@ -26,7 +26,7 @@ func reservedBytes(p *mempool.Pool) int64 {
 
 func TestPoolSizes(t *testing.T) {
 	for limit, want := range map[int64][3]int64{1 << 20: {256 << 10, 512 << 10, 256 << 10}, 64 << 20: {8 << 20, 40 << 20, 16 << 20}} {
-		p := newPools(limit)
+		p := newPools(limit, 0)
 		if got := [3]int64{p.unauthenticated.Stats().Limit, p.produce.Stats().Limit, p.other.Stats().Limit}; got != want {
 			t.Errorf("limit %d: got %d for the unauthenticated, produce and other pools, want %d", limit, got, want)
 		}
@@ -216,6 +216,55 @@ func TestKeepShrinksReservation(t *testing.T) {
 			synctest.Wait()
 			if used, _ := r.pools.authenticatedUsage(); used != want {
 				t.Errorf("frame of %d bytes: %d bytes reserved, want %d", size, used, want)
+			}
+		})
+	}
+}
+
+func TestWaitingFetchesDelayOnlyFetches(t *testing.T) {
+	const kept, consumers = 32 << 10, 200
+	for _, key := range []kafka.APIKey{kafka.KeyFetch, kafka.KeyShareFetch} {
+		var responses atomic.Int64
+		h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
+			if keyOf(r.Frame) == key {
+				r.Keep(kept)
+				parked, resume := r.Park(ctx)
+				defer resume()
+				<-parked.Done()
+				responses.Add(1)
+			}
+			return reply(nil), nil
+		}}
+		o := testOptions()
+		o.RequestMemory, o.FetchMemory = 1<<20, 2<<20
+		bubble(t, o, h, func(t *testing.T, r *testServer) {
+			request := func(key kafka.APIKey) []byte { return framed(append([]byte{0, byte(key)}, make([]byte, 3000)...)) }
+			poll := func(n int) {
+				for range n {
+					c := r.pipe()
+					go func() {
+						for err := error(nil); err == nil; _, err = readFrame(c) {
+							c.Write(request(key))
+						}
+					}()
+					synctest.Wait()
+				}
+				time.Sleep(10 * time.Second)
+			}
+			warnings := func() int { return r.warnings.FilterMessage(fetchWaitWarning).Len() }
+			poll(60)
+			if responses.Load() != 0 || warnings() != 0 {
+				t.Errorf("key %d: within the budget, got %d early responses and %d warnings, want none", key, responses.Load(), warnings())
+			}
+			poll(consumers - 60)
+			if got := responses.Load(); got == 0 || got > 10*consumers || warnings() != 1 {
+				t.Errorf("key %d: beyond the budget, got %d responses in 10 s and %d warnings, want at most one a second for each consumer, and one warning",
+					key, got, warnings())
+			}
+			start, c := time.Now(), r.pipe()
+			go c.Write(request(kafka.KeyOffsetCommit))
+			if _, err := readFrame(c); err != nil || time.Since(start) > 0 {
+				t.Errorf("key %d: a commit got %v after %v, want a response at once", key, err, time.Since(start))
 			}
 		})
 	}
