@@ -70,9 +70,13 @@ func BenchmarkCompare(b *testing.B) {
 	for _, w := range bystanders {
 		step(w.name, func(b *testing.B) { r.bystanders = append(r.bystanders, w.run(b, env)) })
 	}
+	for _, w := range readerLoads {
+		step(w.name, func(b *testing.B) { r.readers = append(r.readers, w.run(b, env)) })
+	}
 	for _, w := range workloads {
 		step(w.name, func(b *testing.B) { r.add(runWorkload(b, env, w)) })
 	}
+	step(readersUnderQuota.name, func(b *testing.B) { r.readers = append(r.readers, readersUnderQuota.run(b, env)) })
 	step("accuracy", func(b *testing.B) { r.accuracy = measureAccuracy(b, env) })
 	fmt.Printf("\n%s\nSaved in %s\n", r.markdown(), *outDir)
 }

@@ -32,6 +32,8 @@
 //   - java-*: Kafka's perf tools with default client settings, in a new JVM with only the C1 compiler.
 //   - librdkafka-*: kcat with default settings, including its startup; librdkafka-group joins a consumer group
 //     and reads batches of 1,000 KiB.
+//   - readers-*: consumers that have caught up poll all partitions of a topic, and wait up to 500 ms. A producer
+//     writes single records of 512 bytes to each partition in turn. The broker's CPU includes the producer's part.
 //   - quotas-and-pools: the connections of sustained-1000k with batches of 16 KiB, below a client ID quota,
 //     and on kaasd also a pool and a broker total.
 //

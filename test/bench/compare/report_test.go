@@ -22,7 +22,7 @@ import (
 type report struct {
 	brokers                      []string
 	shared, fixedRate, saturated []workloadResult
-	bystanders                   []workloadResult
+	bystanders, readers          []workloadResult
 	footprints                   []footprint
 	accuracy, slowDisk           [][]string // table rows
 }
@@ -170,6 +170,7 @@ func (r *report) markdown() string {
 		fmt.Sprintf(" on %d cores (%s). Ratios are to Apache Kafka %s.\n", runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
 		sharedTable(r.shared) +
 		bystanderTable(r.bystanders) +
+		readersTable(r.readers) +
 		table(r.slowDisk, slowDiskColumns...) +
 		"\n![Latency against throughput](latency.svg)\n" +
 		table(rowsOf(r.fixedRate), "Workload", "Broker", "p50 ms", "p99 ms", "Range of p99", "CPU s/GB") +

@@ -32,6 +32,7 @@ type sample struct {
 	stolen   int           // percent of the cores' time that a virtual machine's host has taken; only of a bystander
 	writes   int64         // requests to the disk; only of BenchmarkDurable
 	flushes  int64         // likewise
+	fetches  int64         // only of readers
 }
 
 func p99(latencies []time.Duration) time.Duration {
