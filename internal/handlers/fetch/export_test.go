@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	FetchPartitionBytes     = fetchPartitionBytes
+	WaitingPartitionBytes   = waitingPartitionBytes
 	MaxBrokerTurns          = maxBrokerTurns
 	MaxTurns                = maxTurns
 	OffsetsPartitionTimeout = offsetsPartitionTimeout

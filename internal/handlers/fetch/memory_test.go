@@ -25,7 +25,7 @@ import (
 // Large waiting fetches return early when other requests need their memory.
 func TestWaitingFetchesYieldMemory(t *testing.T) {
 	r := NewFixture(t)
-	const partitions = 250_000 / fetch.FetchPartitionBytes // a waiting fetch keeps only their memory
+	const partitions = 250_000 / fetch.WaitingPartitionBytes // a waiting fetch keeps only their memory
 	id := r.Topic("orders", partitions).ID
 	address := listen(r, 1<<20)
 	responded := make(chan error, 6)

@@ -118,7 +118,7 @@ func (f *fetchCall) trim(fp *fetchPartition, limit int) int {
 	}
 	others := f.found - size
 	fp.records.Release()
-	fp.records, fp.aborted, f.found = nil, nil, 0
+	fp.records, f.found = nil, 0
 	if fp.err = f.readOne(fp, limit); fp.err != nil {
 		fp.offsets = unknownOffsets
 	}

@@ -39,7 +39,7 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 			return nil
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
-		f.c.Request.Keep(int64(len(f.partitions) * fetchPartitionBytes))
+		f.c.Request.Keep(int64(len(f.partitions)*waitingPartitionBytes + f.topics*waitingTopicBytes))
 		var err error
 		if moved == nil {
 			err = f.park(minBytes-f.found, wakeAt(f.c, deadline, throttle), nil)
