@@ -54,7 +54,9 @@ func (p *Partition) SyncTo(ctx context.Context, offset int64) error {
 func (p *Partition) CountSent(bytes int) { p.traffic.sent.Add(int64(bytes)) }
 
 // Watch notifies w of newly committed bytes; see storage.Log.Watch.
-func (p *Partition) Watch(w *storage.Waiter, from int64) (stop func()) { return p.log.Watch(w, from) }
+func (p *Partition) Watch(w *storage.Waiter, from int64, r *storage.Registration) {
+	p.log.Watch(w, from, r)
+}
 
 // DeleteRecords durably advances the log start offset and returns its new value.
 // An offset of -1 means the high watermark.

@@ -11,28 +11,46 @@ import (
 type WaiterSet struct {
 	n    atomic.Int32 // len(list); lets appends skip mu when it is 0
 	mu   sync.Mutex
-	list []*registration
+	list []*Registration
 }
 
-// registration stores a waiter's index in the list for constant-time removal.
-type registration struct {
-	*Waiter
-	slot int
-	set  atomic.Pointer[WaiterSet] // nil once removed, so that a fetch session retains no deleted log
+// Registration is the place of a waiter in a WaiterSet. The caller provides its memory, so a fetch
+// of many partitions allocates once. The zero value is ready for use. It must not be copied while
+// in use, and belongs to one goroutine at a time.
+type Registration struct {
+	waiter *Waiter                   // nil unless in use
+	slot   int                       // index in the set's list, for constant-time removal
+	set    atomic.Pointer[WaiterSet] // nil once removed, so that a fetch session retains no deleted log
+	next   *Registration             // for a log that watches further sets
 }
 
-// Add registers w until remove is called.
-func (s *WaiterSet) Add(w *Waiter) (remove func()) {
+// Add registers w until r is stopped. One r may be added to several sets.
+func (s *WaiterSet) Add(w *Waiter, r *Registration) {
+	if r.InUse() {
+		r.next = &Registration{next: r.next}
+		r = r.next
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &registration{Waiter: w, slot: len(s.list)}
+	r.waiter = w
+	r.slot = len(s.list)
 	r.set.Store(s)
 	s.list = append(s.list, r)
 	s.n.Add(1)
-	return r.remove
 }
 
-func (r *registration) remove() {
+// InUse reports whether r was added to a set, and not stopped since.
+func (r *Registration) InUse() bool { return r.waiter != nil }
+
+// Stop removes r from its sets, if it has any. It can then be used again.
+func (r *Registration) Stop() {
+	for part := r; part != nil; part = part.next {
+		part.remove()
+	}
+	r.waiter, r.next = nil, nil
+}
+
+func (r *Registration) remove() {
 	defer fatal.OnPanic()
 	s := r.set.Load()
 	if s == nil {
@@ -46,7 +64,7 @@ func (r *registration) remove() {
 }
 
 // removeLocked moves the last registration into the slot of r.
-func (s *WaiterSet) removeLocked(r *registration) {
+func (s *WaiterSet) removeLocked(r *Registration) {
 	end := len(s.list) - 1
 	last := s.list[end]
 	s.list[r.slot], last.slot = last, r.slot
@@ -65,7 +83,7 @@ func (s *WaiterSet) each(notify func(*Waiter)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := 0; i < len(s.list); {
-		w := s.list[i].target()
+		w := s.list[i].waiter.target()
 		if w == nil {
 			s.removeLocked(s.list[i])
 			continue

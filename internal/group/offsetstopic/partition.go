@@ -21,7 +21,7 @@ const (
 // GroupLog is the part of storage.Log that decides which records are visible.
 type GroupLog interface {
 	Offsets() storage.Offsets
-	Watch(w *storage.Waiter, from int64) (stop func())
+	Watch(w *storage.Waiter, from int64, r *storage.Registration)
 }
 
 // Partition is one partition of the topic. It is safe for concurrent use.
@@ -35,7 +35,7 @@ type Partition struct {
 	compacted int64   // next at the last compaction
 	live      int     // bytes at the last compaction, without visible tombstones
 	added     int     // bytes since then
-	waiters   map[*storage.Waiter]struct{}
+	waiters   storage.WaiterSet
 }
 
 type entry struct {
@@ -55,7 +55,7 @@ func (e *entry) size() int {
 
 // New returns an empty partition for a shard that is loaded at now.
 func New(log GroupLog, now time.Time) *Partition {
-	return &Partition{log: log, next: now.UnixMicro(), waiters: map[*storage.Waiter]struct{}{}}
+	return &Partition{log: log, next: now.UnixMicro()}
 }
 
 // Activate makes the partition keep values. The caller must then add the whole state.
@@ -98,9 +98,7 @@ func (p *Partition) add(e entry) {
 	if p.added > p.live+slack {
 		p.compact(log.HighWatermark)
 	}
-	for w := range p.waiters {
-		w.Grew(int64(e.size()))
-	}
+	p.waiters.Grew(int64(e.size()), true)
 }
 
 // compact keeps the last visible entry of each key, and all that are not yet visible. A
@@ -141,21 +139,15 @@ func (p *Partition) visible(committed int64) []entry {
 	return p.entries[:sort.Search(len(p.entries), func(i int) bool { return p.entries[i].logEnd > committed })]
 }
 
-// Watch wakes w when records may have become visible, until stop is called. from is the
+// Watch wakes w when records may have become visible, until r is stopped. from is the
 // high watermark that the caller last saw.
-func (p *Partition) Watch(w *storage.Waiter, from int64) (stop func()) {
+func (p *Partition) Watch(w *storage.Waiter, from int64, r *storage.Registration) {
 	committed := p.log.Offsets().HighWatermark
-	stopLog := p.log.Watch(w, committed)
+	p.log.Watch(w, committed, r)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiters[w] = struct{}{}
+	p.waiters.Add(w, r)
 	if offsetsOf(p.visible(committed)).HighWatermark != from {
 		w.Wake()
-	}
-	return func() {
-		stopLog()
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		delete(p.waiters, w)
 	}
 }

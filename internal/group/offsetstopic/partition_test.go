@@ -10,8 +10,8 @@ import (
 // idleLog has committed everything.
 type idleLog struct{}
 
-func (idleLog) Offsets() storage.Offsets                   { return storage.Offsets{} }
-func (idleLog) Watch(*storage.Waiter, int64) (stop func()) { return func() {} }
+func (idleLog) Offsets() storage.Offsets                            { return storage.Offsets{} }
+func (idleLog) Watch(*storage.Waiter, int64, *storage.Registration) {}
 
 func TestMemoryIsBounded(t *testing.T) {
 	for _, active := range []bool{false, true} {
@@ -57,12 +57,12 @@ func TestMassDeletionKeepsItsTombstones(t *testing.T) {
 func TestWatchWakesForNewRecords(t *testing.T) {
 	p := New(idleLog{}, time.Now())
 	before, after := storage.NewWaiter(1), storage.NewWaiter(1)
-	defer p.Watch(before, 0)()
+	p.Watch(before, 0, new(storage.Registration))
 	if len(before.C()) != 0 {
 		t.Error("an empty partition woke a waiter")
 	}
 	p.AddTombstone(time.Now(), Key{Group: "g"})
-	defer p.Watch(after, 0)()
+	p.Watch(after, 0, new(storage.Registration))
 	if len(before.C()) != 1 || len(after.C()) != 1 {
 		t.Errorf("got %d and %d wake-ups, want 1 each", len(before.C()), len(after.C()))
 	}

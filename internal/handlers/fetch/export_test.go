@@ -3,12 +3,16 @@ package fetch
 import (
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"kaasd/internal/handlers/fetch/fetchsession"
 	"kaasd/internal/limit"
 )
 
 const (
+	PartitionSize           = unsafe.Sizeof(fetchPartition{})
+	TopicSize               = unsafe.Sizeof(fetchTopic{})
+	WaitingTopicBytes       = waitingTopicBytes
 	WaitingPartitionBytes   = waitingPartitionBytes
 	MaxBrokerTurns          = maxBrokerTurns
 	MaxTurns                = maxTurns

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
@@ -20,6 +21,7 @@ import (
 	. "kaasd/internal/handlers/handlerstest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
+	"kaasd/internal/storage"
 )
 
 // Large waiting fetches return early when other requests need their memory.
@@ -134,4 +136,26 @@ func TestWideFetchesNeedCPUSlot(t *testing.T) {
 			t.Errorf("responded = %t, free slot = %t, want both", responded.Load(), IsFree(r.Fetch.Slots()))
 		}
 	})
+}
+
+func TestFullFetchLeavesNoWatchBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewFixture(t)
+		store := trackLogs(r)
+		r.Topic("orders", 30)
+		req := WideFetch("orders", 30)
+		req.MaxWaitMs, req.SessionEpoch = 500, -1
+		r.Connect(PlainListener).Send(kafka.KeyFetch, 12, req)
+		WantList(t, "watches, and those left", []int{len(store.watches), store.watching()}, 30, 0)
+	})
+}
+
+func TestWaitingFetchReservesWhatItKeeps(t *testing.T) {
+	const placeInLog = 2 * unsafe.Sizeof(uintptr(0)) // the log's list may be half empty
+	if got := fetch.PartitionSize + unsafe.Sizeof(storage.Registration{}) + placeInLog; got > fetch.WaitingPartitionBytes {
+		t.Errorf("a partition takes %d bytes, want at most %d", got, fetch.WaitingPartitionBytes)
+	}
+	if fetch.TopicSize > fetch.WaitingTopicBytes {
+		t.Errorf("a topic takes %d bytes, want at most %d", fetch.TopicSize, fetch.WaitingTopicBytes)
+	}
 }

@@ -14,7 +14,7 @@ import (
 // readable is what consumers need of a partition; see partition.Partition.
 type readable interface {
 	Read(ctx context.Context, leaderEpoch int32, r storage.Read) (storage.Slice, error)
-	Watch(w *storage.Waiter, from int64) (stop func())
+	Watch(w *storage.Waiter, from int64, r *storage.Registration)
 	Offsets() storage.Offsets
 	CountSent(bytes int)
 	ListOffset(ctx context.Context, leaderEpoch int32, timestamp int64, readCommitted bool) (storage.TimeOffset, error)

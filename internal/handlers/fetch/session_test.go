@@ -96,7 +96,7 @@ func TestFetchReadsOnlyChangedPartitions(t *testing.T) {
 
 		s.epoch = -1
 		s.fetch(new(message.FetchRequest))
-		WantList(t, "watches and ranges left by a closed session", []int{store.opened - store.closed}, 0)
+		WantList(t, "watches and ranges left by a closed session", []int{store.watching(), store.opened - store.closed}, 0, 0)
 	})
 }
 

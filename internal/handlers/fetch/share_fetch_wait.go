@@ -136,9 +136,11 @@ func (f *shareFetchCall) park(missing int, deadline time.Time, moved <-chan stru
 	defer resume()
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.config.ReadCommitted
+	registrations := make([]storage.Registration, len(f.partitions))
+	defer stopAll(registrations)
 	for i := range f.partitions {
 		if p := &f.partitions[i]; p.readable() {
-			defer p.log.Watch(w, p.offsets.HighWatermark)()
+			p.log.Watch(w, p.offsets.HighWatermark, &registrations[i])
 		}
 	}
 	if f.downloads.any() {

@@ -14,11 +14,12 @@ import (
 	"kaasd/internal/storage"
 )
 
-// trackedStore counts the watches and record ranges that are open, and all reads.
+// trackedStore counts the record ranges that are open, and all reads and watches.
 type trackedStore struct {
 	storage.Store
 	opened, closed int
 	reads          int
+	watches        []*storage.Registration
 }
 
 type trackedLog struct {
@@ -36,10 +37,19 @@ func (s *trackedStore) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage
 	return trackedLog{log, s}, err
 }
 
-func (l trackedLog) Watch(w *storage.Waiter, from int64) func() {
-	l.store.opened++
-	stop := l.Log.Watch(w, from)
-	return func() { l.store.closed++; stop() }
+// watching returns the number of watches that were not stopped.
+func (s *trackedStore) watching() (n int) {
+	for _, r := range s.watches {
+		if r.InUse() {
+			n++
+		}
+	}
+	return n
+}
+
+func (l trackedLog) Watch(w *storage.Waiter, from int64, r *storage.Registration) {
+	l.store.watches = append(l.store.watches, r)
+	l.Log.Watch(w, from, r)
 }
 
 func (l trackedLog) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
@@ -82,7 +92,10 @@ func TestShareFetchLeavesNothingBehind(t *testing.T) {
 			t.Error("got a response after a disconnect")
 		}
 		if store.opened == 0 || store.closed != store.opened {
-			t.Errorf("closed %d of %d watches and record ranges", store.closed, store.opened)
+			t.Errorf("closed %d of %d record ranges", store.closed, store.opened)
+		}
+		if len(store.watches) == 0 || store.watching() > 0 {
+			t.Errorf("%d of %d watches were not stopped", store.watching(), len(store.watches))
 		}
 	})
 }

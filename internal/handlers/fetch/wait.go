@@ -143,9 +143,11 @@ func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{})
 	defer resume()
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.committed
+	registrations := make([]storage.Registration, len(f.partitions))
+	defer stopAll(registrations)
 	for i := range f.partitions {
 		if fp := &f.partitions[i]; fp.err == nil {
-			defer fp.log.Watch(w, fp.offsets.highWatermark)()
+			fp.log.Watch(w, fp.offsets.highWatermark, &registrations[i])
 		}
 	}
 	if f.session.Incremental() {
@@ -167,4 +169,10 @@ func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{})
 	f.c.FetchTime = time.Now()
 	f.c.AddWait(start)
 	return context.Cause(f.c.Ctx) // non-nil if the client disconnected
+}
+
+func stopAll(registrations []storage.Registration) {
+	for i := range registrations {
+		registrations[i].Stop()
+	}
 }

@@ -256,7 +256,7 @@ func TestCopyBeforeAnOpenTransactionWakesCommittedReaders(t *testing.T) {
 		c.must(err)
 		w := storage.NewWaiter(1)
 		w.Committed = true
-		defer l.Watch(w, 0)()
+		l.Watch(w, 0, new(storage.Registration))
 		start := time.Now()
 		<-w.C()
 		equal(c, "time until the reader wakes", time.Since(start), txnTime)

@@ -198,7 +198,7 @@ func TestLeaseInDoubtSuspendsLogs(t *testing.T) {
 		n := c.start()
 		l := n.own(0)
 		fetch := storage.NewWaiter(1 << 20)
-		defer l.Watch(fetch, 0)()
+		l.Watch(fetch, 0, new(storage.Registration))
 		n.kv.CutOff()
 		time.AfterFunc(5*time.Second, func() { n.leaseInDoubt.Store(true) })
 		equal(c, "wait", kafka.CodeOf(l.Wait(c.Context(), c.send(l, "a"))), kafka.NotLeaderOrFollower)

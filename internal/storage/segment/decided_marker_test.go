@@ -43,14 +43,15 @@ func TestDecidedMarkerShowsItsRecordsBeforeItsSync(t *testing.T) {
 		})
 		fetch := storage.NewWaiter(1)
 		fetch.Committed = true
-		stopWatch := l.Watch(fetch, 1)
+		var watching storage.Registration
+		l.Watch(fetch, 1, &watching)
 		_, err = l.AppendMarker(storage.Marker{ProducerID: 1, Commit: true, Before: 1, Decided: decided}, time.Now())
 		check(err)
 		if got, woke := l.Offsets(), len(fetch.C()) > 0; got.LastStable != wantStable || got.HighWatermark != 1 || woke != decided {
 			t.Errorf("decided %t: got %+v and a woken fetch: %t; want the last stable offset %d", decided, got, woke, wantStable)
 		}
 		close(resumed)
-		stopWatch()
+		watching.Stop()
 		stop(t, s)
 	}
 }

@@ -293,9 +293,10 @@ func follow(t *testing.T, l *Log, until int64) {
 		}
 		if slice.Records == nil {
 			w := storage.NewWaiter(1)
-			stopped := l.Watch(w, slice.Offsets.HighWatermark)
+			var r storage.Registration
+			l.Watch(w, slice.Offsets.HighWatermark, &r)
 			<-w.C()
-			stopped()
+			r.Stop()
 			continue
 		}
 		if slice.Next <= offset || slice.Next > slice.Offsets.HighWatermark {

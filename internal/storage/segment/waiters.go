@@ -6,11 +6,10 @@ import (
 )
 
 // Watch implements storage.Log.
-func (l *Log) Watch(w *storage.Waiter, from int64) (stop func()) {
+func (l *Log) Watch(w *storage.Waiter, from int64, r *storage.Registration) {
 	defer fatal.OnPanic()
-	stop = l.waiters.Add(w)
+	l.waiters.Add(w, r)
 	if l.hw.Load() > from || l.start.Load() > from || l.failed.Load() != nil {
 		w.Wake()
 	}
-	return stop
 }

@@ -156,18 +156,18 @@ func testSyncCommits(f *fixture) {
 
 func testWatch(f *fixture) {
 	w := storage.NewWaiter(int64(2 * len(batch("x"))))
-	defer f.log.Watch(w, 0)()
+	f.watch(w, 0)
 	f.commit(batch("x"))
 	equal(f, "wakeups after half the bytes", len(w.C()), 0)
 	f.commit(batch("x"))
 	<-w.C()
 
 	late := storage.NewWaiter(1 << 20)
-	defer f.log.Watch(late, 0)()
+	f.watch(late, 0)
 	<-late.C()
 
 	deleted := storage.NewWaiter(1 << 20)
-	defer f.log.Watch(deleted, 2)()
+	f.watch(deleted, 2)
 	f.must(f.store.Delete(partition, topicID))
 	<-deleted.C()
 }
@@ -190,7 +190,7 @@ func (r relay) Changed() *storage.Waiter {
 func (f *fixture) watchWithRelay(fetch *storage.Waiter) <-chan struct{} {
 	r, w := relay{make(chan struct{}, 1), fetch}, new(storage.Waiter)
 	w.RelayTo(r)
-	f.Cleanup(f.log.Watch(w, f.log.Offsets().HighWatermark))
+	f.watch(w, f.log.Offsets().HighWatermark)
 	return r.changed
 }
 
@@ -416,4 +416,11 @@ func testDeleteAndRecreate(f *fixture) {
 	equal(f, "partitions", f.store.Partitions(), []storage.Partition{{TopicPartition: partition, ID: otherID}})
 	_, err = f.store.Open(partition, topicID, f.config)
 	equal(f, "open with the old topic ID", kafka.CodeOf(err), kafka.KafkaStorageError)
+}
+
+// watch registers w with the log until the test ends.
+func (f *fixture) watch(w *storage.Waiter, from int64) {
+	r := new(storage.Registration)
+	f.log.Watch(w, from, r)
+	f.Cleanup(r.Stop)
 }

@@ -159,7 +159,7 @@ func testMarkersFence(f *fixture) {
 func testWatchCommitted(f *fixture) {
 	w := storage.NewWaiter(1)
 	w.Committed = true
-	defer f.log.Watch(w, 0)()
+	f.watch(w, 0)
 	f.send(1, 0, 0, kafka.NoError)
 	f.commit(batch("x"))
 	equal(f, "wakeups while a transaction is open", len(w.C()), 0)

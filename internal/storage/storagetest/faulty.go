@@ -194,19 +194,15 @@ func (l *FaultyLog) offsets() storage.Offsets {
 }
 
 // Watch implements storage.Log.
-func (l *FaultyLog) Watch(w *storage.Waiter, from int64) (stop func()) {
+func (l *FaultyLog) Watch(w *storage.Waiter, from int64, r *storage.Registration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	remove := l.waiters.Add(w)
+	l.waiters.Add(w, r)
 	inner := new(storage.Waiter)
 	inner.RelayTo(movedRelay{&l.waiters, storage.NewWaiter(0)})
-	stopInner := l.Log.Watch(inner, from)
+	l.Log.Watch(inner, from, r)
 	if l.committed > from || l.err != nil {
 		w.Wake()
-	}
-	return func() {
-		stopInner()
-		remove()
 	}
 }
 

@@ -17,7 +17,7 @@ type Fetch struct {
 
 // Log is what a session needs of an idle partition; see storage.Log.
 type Log interface {
-	Watch(w *storage.Waiter, from int64) (stop func())
+	Watch(w *storage.Waiter, from int64, r *storage.Registration)
 	Offsets() storage.Offsets
 }
 

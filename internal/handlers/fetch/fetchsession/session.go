@@ -53,9 +53,9 @@ type entry struct {
 	Position
 	rank      uint64 // partitions are read in ascending order
 	inbox     *inbox
-	waiter    storage.Waiter // relays to the entry
-	unwatch   func()         // nil unless the partition is idle
-	changed   bool           // in the inbox; guarded by inbox.mu while the partition is idle
+	waiter    storage.Waiter       // relays to the entry
+	watching  storage.Registration // in use while the partition is idle
+	changed   bool                 // in the inbox; guarded by inbox.mu while the partition is idle
 	forgotten bool
 }
 
@@ -133,18 +133,17 @@ func (s *session) activate(list ...*entry) {
 
 // stopWatching reports whether e was idle.
 func (e *entry) stopWatching() bool {
-	if e.unwatch == nil {
+	if !e.watching.InUse() {
 		return false
 	}
-	e.unwatch()
-	e.unwatch = nil
+	e.watching.Stop()
 	e.changed = false
 	return true
 }
 
 // watch makes e idle. If the log has changed since it was read, e goes straight to the inbox.
 func (e *entry) watch(log Log) {
-	e.unwatch = log.Watch(&e.waiter, e.HighWatermark)
+	log.Watch(&e.waiter, e.HighWatermark, &e.watching)
 	if log.Offsets().Start != e.LogStart {
 		e.waiter.Wake()
 	}

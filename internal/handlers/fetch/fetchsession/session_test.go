@@ -19,8 +19,8 @@ type fakeLog struct {
 	start   int64
 }
 
-func (l *fakeLog) Watch(w *storage.Waiter, _ int64) func() { return l.waiters.Add(w) }
-func (l *fakeLog) Offsets() storage.Offsets                { return storage.Offsets{Start: l.start} }
+func (l *fakeLog) Watch(w *storage.Waiter, _ int64, r *storage.Registration) { l.waiters.Add(w, r) }
+func (l *fakeLog) Offsets() storage.Offsets                                  { return storage.Offsets{Start: l.start} }
 
 // consumer has a session with one partition for each log.
 type consumer struct {
