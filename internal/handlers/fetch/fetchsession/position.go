@@ -62,15 +62,42 @@ func positionsOf(req *message.FetchRequest) []Position {
 			})
 		}
 	}
-	return deduplicate(positions)
+	if mayRepeat(req.Topics) {
+		return deduplicate(positions)
+	}
+	return positions
+}
+
+// mayRepeat is false only if no partition is listed twice. Clients list each topic once, with small indexes,
+// so this needs no map of all partitions.
+func mayRepeat(topics []message.FetchTopic) bool {
+	seenTopics := map[Key]bool{}
+	for i := range topics {
+		t := &topics[i]
+		if len(t.Partitions) == 0 {
+			continue // only partitions have reserved memory
+		}
+		key := Key{Topic: t.Topic, TopicID: t.TopicID}
+		if seenTopics[key] {
+			return true
+		}
+		seenTopics[key] = true
+		var seen [64]uint64 // indexes that differ by a multiple of its size share a bit
+		for j := range t.Partitions {
+			index := uint32(t.Partitions[j].Partition)
+			word, bit := &seen[index/64%64], uint64(1)<<(index%64)
+			if *word&bit != 0 {
+				return true
+			}
+			*word |= bit
+		}
+	}
+	return false
 }
 
 // deduplicate keeps each partition at the place of its first entry, with the
 // values of its last entry, as Kafka does.
 func deduplicate(positions []Position) []Position {
-	if len(positions) <= 1 {
-		return positions
-	}
 	first := make(map[Key]int, len(positions))
 	kept := positions[:0]
 	for _, p := range positions {
