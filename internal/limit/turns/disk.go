@@ -13,6 +13,12 @@ const (
 	// With much less, the disk falls idle whenever a goroutine is late with the next step.
 	queueDelay = 10 * time.Millisecond
 
+	// shortQueueDelay replaces queueDelay while small commits wait behind the steps, and for shortQueueTime after
+	// the last one. That costs a fast disk up to a quarter of its throughput, so large writes alone keep the long
+	// queue. With a shorter time, a producer of a few records per second would find the queue long again.
+	shortQueueDelay = 2 * time.Millisecond
+	shortQueueTime  = time.Second
+
 	// The queue also covers this many latencies. With one, steps that take only the latency would measure
 	// about the rate that was assumed, and it would barely rise. More lengthen each fsync on a distant disk.
 	queuedLatencies = 2
@@ -84,6 +90,7 @@ const (
 // It measures the disk's rate while steps are in progress, and its latency from steps that find
 // it idle. The slots then hold what the disk does in queueDelay plus twice its latency. If that is
 // too little to fill the disk, steps take only the latency, and the next sample doubles the rate.
+// After Delayed, they hold less for a while.
 type Disk struct {
 	slots *Slots
 
@@ -95,6 +102,9 @@ type Disk struct {
 	probed    time.Time       // when a step last found the disk idle
 	probing   bool            // no step has ended since then
 	lowered   bool            // a sample has lowered the rate
+	filled    float64         // the part of a step that the last sample's steps had; below 1 if files have less
+	delayed   time.Time       // when a small commit last waited behind steps
+	short     bool            // the slots are sized for shortQueueDelay
 	sample    diskSample
 }
 
@@ -194,6 +204,19 @@ func (s Step) End(bytes int64) {
 	d.resize(now)
 }
 
+// Delayed reports a small commit that has run from start until now, and for which a client waits. If it was
+// slow beside steps, the next ones find a shorter queue.
+func (d *Disk) Delayed(start time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	besideSteps := d.running > 0 || d.changed.After(start)
+	if besideSteps && now.Sub(start) > shortQueueDelay {
+		d.delayed = now
+		d.resize(now)
+	}
+}
+
 func (d *Disk) addRunning(n int, now time.Time) {
 	if d.running > 0 {
 		d.sample.busy += now.Sub(d.changed)
@@ -202,8 +225,12 @@ func (d *Disk) addRunning(n int, now time.Time) {
 	d.changed = now
 }
 
-// resize lets the disk's queue run empty if a measurement of the latency is due.
+// resize follows the small commits, and lets the disk's queue run empty if a measurement of the latency is due.
 func (d *Disk) resize(now time.Time) {
+	if short := now.Sub(d.delayed) < shortQueueTime; short != d.short && !d.isFirstSample() {
+		d.short = short
+		d.sizeQueue()
+	}
 	if now.Sub(d.probed) >= probeInterval {
 		d.slots.Resize(1)
 	} else {
@@ -232,13 +259,22 @@ func (d *Disk) isSampleComplete() bool {
 	return float64(s.bytes) >= d.speed.Rate*enough.Seconds()
 }
 
-// lowestRate returns how far the sample may lower the rate. target is how long a step should take.
-func (d *Disk) lowestRate(target time.Duration) float64 {
+// stepTime returns how long a step should take.
+func (d *Disk) stepTime() time.Duration {
+	delay := queueDelay
+	if d.short {
+		delay = shortQueueDelay
+	}
+	return delay + queuedLatencies*d.speed.Latency
+}
+
+// lowestRate returns how far the sample may lower the rate.
+func (d *Disk) lowestRate() float64 {
 	s := &d.sample
 	switch {
 	case d.isFirstSample():
 		return d.speed.Rate
-	case s.took/time.Duration(s.steps) > target:
+	case s.took/time.Duration(s.steps) > d.stepTime():
 		return d.speed.Rate * leftAfterSlowSteps
 	case s.waited:
 		return d.speed.Rate * leftAfterFullSlots
@@ -253,19 +289,12 @@ func (d *Disk) applySample() {
 	if n := len(d.latencies); n > 0 {
 		d.speed.Latency = slices.Sorted(slices.Values(d.latencies))[n/latencyRankDivisor]
 	}
-	target := queueDelay + queuedLatencies*d.speed.Latency
-
 	measured := float64(s.bytes) / s.busy.Seconds()
-	rate := min(max(measured, d.lowestRate(target)), d.speed.Rate*maxRise)
+	rate := min(max(measured, d.lowestRate()), d.speed.Rate*maxRise)
 	d.lowered = d.lowered || rate < d.speed.Rate
 	d.speed.Rate = rate
-
-	queue := d.speed.Rate * target.Seconds()
-	d.speed.Queue = int64(math.Ceil(queue))
-	filled := float64(s.bytes/s.steps) / float64(d.speed.Step) // below 1 if files have less than a step
-	d.speed.Step = min(max(int64(queue)/usualDepth/minStep*minStep, minStep), maxStep)
-	depth := math.Ceil(queue / (filled * float64(d.speed.Step)))
-	d.speed.Depth = int(min(max(depth, minDepth), maxDepth))
+	d.filled = float64(s.bytes/s.steps) / float64(d.speed.Step)
+	d.sizeQueue()
 
 	var most int64
 	for _, bytes := range s.byTenant {
@@ -273,4 +302,13 @@ func (d *Disk) applySample() {
 	}
 	d.speed.Tenants += (float64(s.bytes)/float64(most) - d.speed.Tenants) / tenantSamples
 	d.sample = diskSample{byTenant: map[Tenant]int64{}}
+}
+
+// sizeQueue derives the steps from the rate and the latency.
+func (d *Disk) sizeQueue() {
+	queue := d.speed.Rate * d.stepTime().Seconds()
+	d.speed.Queue = int64(math.Ceil(queue))
+	d.speed.Step = min(max(int64(queue)/usualDepth/minStep*minStep, minStep), maxStep)
+	depth := math.Ceil(queue / (d.filled * float64(d.speed.Step)))
+	d.speed.Depth = int(min(max(depth, minDepth), maxDepth))
 }

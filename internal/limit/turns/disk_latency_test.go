@@ -21,3 +21,32 @@ func TestOvertakenStepAddsNoLatency(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyASlowCommitBesideStepsShortensTheQueue(t *testing.T) {
+	const latency = 3 * time.Millisecond
+	for name, tc := range map[string]struct {
+		took        time.Duration
+		besideSteps bool
+		want        time.Duration
+	}{
+		"slow beside steps":    {5 * time.Millisecond, true, shortQueueDelay + 2*latency},
+		"fast beside steps":    {time.Millisecond, true, queueDelay + 2*latency},
+		"slow on an idle disk": {5 * time.Millisecond, false, queueDelay + 2*latency},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := NewDisk()
+			runSample(d, assumedStepTime+latency)
+			time.Sleep(time.Millisecond)
+			start := time.Now()
+			if tc.besideSteps {
+				defer d.Begin(Own("a")).End(0)
+			}
+			time.Sleep(tc.took)
+			d.Delayed(start)
+			speed := d.Speed()
+			if got := time.Duration(float64(speed.Queue) / speed.Rate * float64(time.Second)); (got - tc.want).Abs() > time.Microsecond {
+				t.Errorf("%s: got a queue of %v, want %v", name, got, tc.want)
+			}
+		})
+	}
+}

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -259,6 +260,9 @@ func (g *groupCommit) commit() {
 	s.metrics.syncedTogether.Add(float64(len(g.commits)))
 	if took > slowCommit {
 		s.noteContention()
+	}
+	if slices.ContainsFunc(g.commits, func(c copiedCommit) bool { return c.log.shortensQueue(start) }) {
+		s.turns.Delayed(start)
 	}
 	for _, c := range g.commits {
 		l := c.log
