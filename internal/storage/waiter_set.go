@@ -18,10 +18,11 @@ type WaiterSet struct {
 // of many partitions allocates once. The zero value is ready for use. It must not be copied while
 // in use, and belongs to one goroutine at a time.
 type Registration struct {
-	waiter *Waiter                   // nil unless in use
-	slot   int                       // index in the set's list, for constant-time removal
-	set    atomic.Pointer[WaiterSet] // nil once removed, so that a fetch session retains no deleted log
-	next   *Registration             // for a log that watches further sets
+	waiter   *Waiter                   // nil unless in use
+	notified atomic.Bool               // since Add
+	slot     int32                     // index in the set's list, for constant-time removal
+	set      atomic.Pointer[WaiterSet] // nil once removed, so that a fetch session retains no deleted log
+	next     *Registration             // for a log that watches further sets
 }
 
 // Add registers w until r is stopped. One r may be added to several sets.
@@ -33,7 +34,8 @@ func (s *WaiterSet) Add(w *Waiter, r *Registration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.waiter = w
-	r.slot = len(s.list)
+	r.notified.Store(false)
+	r.slot = int32(len(s.list))
 	r.set.Store(s)
 	s.list = append(s.list, r)
 	s.n.Add(1)
@@ -42,10 +44,23 @@ func (s *WaiterSet) Add(w *Waiter, r *Registration) {
 // InUse reports whether r was added to a set, and not stopped since.
 func (r *Registration) InUse() bool { return r.waiter != nil }
 
+// Wake wakes the waiter of a log that has changed before Add.
+func (r *Registration) Wake() {
+	r.notified.Store(true)
+	r.waiter.Wake()
+}
+
+// Notified reports whether the log may have failed, or moved an offset, between the read that preceded
+// Log.Watch and Stop. Call it after Stop.
+func (r *Registration) Notified() bool { return r.notified.Load() }
+
 // Stop removes r from its sets, if it has any. It can then be used again.
 func (r *Registration) Stop() {
 	for part := r; part != nil; part = part.next {
 		part.remove()
+		if part != r && part.notified.Load() {
+			r.notified.Store(true)
+		}
 	}
 	r.waiter, r.next = nil, nil
 }
@@ -88,6 +103,7 @@ func (s *WaiterSet) each(notify func(*Waiter)) {
 			s.removeLocked(s.list[i])
 			continue
 		}
+		s.list[i].notified.Store(true)
 		notify(w)
 		i++
 	}

@@ -148,6 +148,6 @@ func (p *Partition) Watch(w *storage.Waiter, from int64, r *storage.Registration
 	defer p.mu.Unlock()
 	p.waiters.Add(w, r)
 	if offsetsOf(p.visible(committed)).HighWatermark != from {
-		w.Wake()
+		r.Wake()
 	}
 }

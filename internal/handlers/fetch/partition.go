@@ -23,13 +23,14 @@ type fetchPartition struct {
 	Offset, HighWatermark, LogStart int64
 	Index, LeaderEpoch, MaxBytes    int32
 
-	skipped  bool     // its topic is in debt, so only offsets are read
-	short    bool     // the size of the response has kept records out of the last read
-	withheld bool     // the last read returned none of the records that follow Offset
-	log      readable // nil if the lookup failed
-	err      error    // from the lookup or the last read
-	records  *partitionRecords
-	offsets  logOffsets
+	skipped   bool     // its topic is in debt, so only offsets are read
+	short     bool     // the size of the response has kept records out of the last read
+	withheld  bool     // the last read returned none of the records that follow Offset
+	unchanged bool     // the consumer is at the end of the log, which has reported nothing during the last wait
+	log       readable // nil if the lookup failed
+	err       error    // from the lookup or the last read
+	records   *partitionRecords
+	offsets   logOffsets
 }
 
 // partitionRecords is what a read has found.

@@ -144,7 +144,7 @@ func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{})
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.committed
 	registrations := make([]storage.Registration, len(f.partitions))
-	defer stopAll(registrations)
+	defer f.unwatch(registrations)
 	for i := range f.partitions {
 		if fp := &f.partitions[i]; fp.err == nil {
 			fp.log.Watch(w, fp.offsets.highWatermark, &registrations[i])
@@ -169,6 +169,17 @@ func (f *fetchCall) park(missing int, deadline time.Time, moved <-chan struct{})
 	f.c.FetchTime = time.Now()
 	f.c.AddWait(start)
 	return context.Cause(f.c.Ctx) // non-nil if the client disconnected
+}
+
+// unwatch ends the registrations of a wait, and notes which partitions the next read can leave out.
+func (f *fetchCall) unwatch(registrations []storage.Registration) {
+	stopAll(registrations)
+	// No log reports the end of a lease. And while one partition moves, the others may follow.
+	settled := f.c.Broker.Cluster.Serving() && !f.failed
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		fp.unchanged = settled && !registrations[i].Notified() && f.isIdle(fp)
+	}
 }
 
 func stopAll(registrations []storage.Registration) {

@@ -155,21 +155,30 @@ func testSyncCommits(f *fixture) {
 }
 
 func testWatch(f *fixture) {
+	notified := func(r *storage.Registration) bool {
+		r.Stop()
+		return r.Notified()
+	}
+	equal(f, "notified by an idle log", notified(f.watch(storage.NewWaiter(1), 0)), false)
+
 	w := storage.NewWaiter(int64(2 * len(batch("x"))))
 	f.watch(w, 0)
+	unsatisfied := f.watch(storage.NewWaiter(1<<20), 0)
 	f.commit(batch("x"))
 	equal(f, "wakeups after half the bytes", len(w.C()), 0)
 	f.commit(batch("x"))
 	<-w.C()
+	equal(f, "notified of too few bytes", notified(unsatisfied), true)
 
 	late := storage.NewWaiter(1 << 20)
-	f.watch(late, 0)
+	equal(f, "notified of earlier bytes", notified(f.watch(late, 0)), true)
 	<-late.C()
 
 	deleted := storage.NewWaiter(1 << 20)
-	f.watch(deleted, 2)
+	r := f.watch(deleted, 2)
 	f.must(f.store.Delete(partition, topicID))
 	<-deleted.C()
+	equal(f, "notified of the deletion", notified(r), true)
 }
 
 // relay signals each change, and passes it to fetch, which may be nil.
@@ -419,8 +428,9 @@ func testDeleteAndRecreate(f *fixture) {
 }
 
 // watch registers w with the log until the test ends.
-func (f *fixture) watch(w *storage.Waiter, from int64) {
+func (f *fixture) watch(w *storage.Waiter, from int64) *storage.Registration {
 	r := new(storage.Registration)
 	f.log.Watch(w, from, r)
 	f.Cleanup(r.Stop)
+	return r
 }

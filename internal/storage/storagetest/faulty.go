@@ -202,7 +202,7 @@ func (l *FaultyLog) Watch(w *storage.Waiter, from int64, r *storage.Registration
 	inner.RelayTo(movedRelay{&l.waiters, storage.NewWaiter(0)})
 	l.Log.Watch(inner, from, r)
 	if l.committed > from || l.err != nil {
-		w.Wake()
+		r.Wake()
 	}
 }
 
