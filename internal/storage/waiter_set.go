@@ -9,9 +9,13 @@ import (
 
 // WaiterSet holds the delayed fetches of one log. It is safe for concurrent use.
 type WaiterSet struct {
-	n    atomic.Int32 // len(list); lets appends skip mu when it is 0
+	n atomic.Int32 // registrations; lets appends skip mu when it is 0
+
+	// A removal leaves a gap. Moving another registration into it would touch the memory of another fetch, which
+	// is rarely in the processor's cache.
 	mu   sync.Mutex
 	list []*Registration
+	gaps []int32 // the indexes of nil in list
 }
 
 // Registration is the place of a waiter in a WaiterSet. The caller provides its memory, so a fetch
@@ -34,10 +38,15 @@ func (s *WaiterSet) Add(w *Waiter, r *Registration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.waiter = w
-	r.notified.Store(false)
-	r.slot = int32(len(s.list))
+	r.setNotified(false)
 	r.set.Store(s)
-	s.list = append(s.list, r)
+	if last := len(s.gaps) - 1; last >= 0 {
+		r.slot, s.gaps = s.gaps[last], s.gaps[:last]
+		s.list[r.slot] = r
+	} else {
+		r.slot = int32(len(s.list))
+		s.list = append(s.list, r)
+	}
 	s.n.Add(1)
 }
 
@@ -46,12 +55,19 @@ func (r *Registration) InUse() bool { return r.waiter != nil }
 
 // Wake wakes the waiter of a log that has changed before Add.
 func (r *Registration) Wake() {
-	r.notified.Store(true)
+	r.setNotified(true)
 	r.waiter.Wake()
 }
 
-// Notified reports whether the log may have failed, or moved an offset, between the read that preceded
-// Log.Watch and Stop. Call it after Stop.
+// setNotified avoids the atomic store if it can, which costs as much as the lock of a set.
+func (r *Registration) setNotified(notified bool) {
+	if r.notified.Load() != notified {
+		r.notified.Store(notified)
+	}
+}
+
+// Notified reports whether the log has reported anything since Add. If not, it has neither failed nor gained
+// records since the read that preceded Log.Watch. Call it after Stop.
 func (r *Registration) Notified() bool { return r.notified.Load() }
 
 // Stop removes r from its sets, if it has any. It can then be used again.
@@ -59,7 +75,7 @@ func (r *Registration) Stop() {
 	for part := r; part != nil; part = part.next {
 		part.remove()
 		if part != r && part.notified.Load() {
-			r.notified.Store(true)
+			r.setNotified(true)
 		}
 	}
 	r.waiter, r.next = nil, nil
@@ -74,39 +90,39 @@ func (r *Registration) remove() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.set.Load() != nil {
-		s.removeLocked(r)
+		s.list[r.slot] = nil
+		s.gaps = append(s.gaps, r.slot)
+		s.n.Add(-1)
+		r.set.Store(nil)
 	}
 }
 
-// removeLocked moves the last registration into the slot of r.
-func (s *WaiterSet) removeLocked(r *Registration) {
-	end := len(s.list) - 1
-	last := s.list[end]
-	s.list[r.slot], last.slot = last, r.slot
-	s.list[end] = nil
-	s.list = s.list[:end]
-	s.n.Add(-1)
-	r.set.Store(nil)
-}
-
-// each calls notify for every waiting fetch. It removes the relays that have none, so that an
-// abandoned fetch session slows down only one append.
+// each calls notify for every waiting fetch, and closes the gaps. It removes the relays that have no
+// fetch, so that an abandoned fetch session slows down only one append.
 func (s *WaiterSet) each(notify func(*Waiter)) {
 	if s.n.Load() == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := 0; i < len(s.list); {
-		w := s.list[i].waiter.target()
-		if w == nil {
-			s.removeLocked(s.list[i])
+	kept := s.list[:0]
+	for _, r := range s.list {
+		if r == nil {
 			continue
 		}
-		s.list[i].notified.Store(true)
+		w := r.waiter.target()
+		if w == nil {
+			r.set.Store(nil)
+			continue
+		}
+		r.slot = int32(len(kept))
+		kept = append(kept, r)
+		r.setNotified(true)
 		notify(w)
-		i++
 	}
+	clear(s.list[len(kept):])
+	s.list, s.gaps = kept, s.gaps[:0]
+	s.n.Store(int32(len(kept)))
 }
 
 // Grew notifies all waiters of n newly visible bytes. Unless they are stable, read_committed
