@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"kaasd/internal/codec/message"
 	"kaasd/internal/handlers/fetch/fetchsession"
 	"kaasd/internal/handlers/request"
 	"kaasd/internal/limit"
@@ -15,6 +16,9 @@ type API struct {
 	sessions  *fetchsession.Cache
 	slots     limit.Semaphore // separate, so that fetches do not queue behind admin requests
 	turnCount atomic.Int64    // see maxBrokerTurns
+
+	positions spareSlices[fetchsession.Position]
+	responses spareSlices[message.FetchResponsePartition]
 }
 
 // New returns the API, with an empty cache of fetch sessions.

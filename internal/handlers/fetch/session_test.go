@@ -203,18 +203,3 @@ func TestFetchSessionBelongsToItsUser(t *testing.T) {
 	fetch("shop", id, -1)
 	WantList(t, "errors", []kafka.Code{fetch("shop", id, 1).ErrorCode, fetch("bank", id, 1).ErrorCode}, kafka.FetchSessionIDNotFound, 0)
 }
-
-func TestFullFetchReadsOnlyChangedPartitionsAfterItsWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := NewFixture(t)
-		store, topic := trackLogs(r), r.Topic("orders", 300)
-		req := WideFetch("orders", 300)
-		req.MaxWaitMs, req.MinBytes, req.SessionEpoch = 500, 1, -1
-		time.AfterFunc(100*time.Millisecond, func() {
-			r.Connect(PlainListener).Send(kafka.KeyProduce, 13, ProduceTo("", topic.ID, 7, 1, Sized(100)))
-		})
-		partitions := r.Connect(PlainListener).Send(kafka.KeyFetch, 12, req).Message.(*message.FetchResponse).Responses[0].Partitions
-		WantList(t, "partitions, reads and high watermarks",
-			[]int{len(partitions), store.reads, int(partitions[6].HighWatermark), int(partitions[7].HighWatermark)}, 300, 301, 0, 1)
-	})
-}

@@ -90,9 +90,10 @@ func (c *Cache) sweep(now time.Time) {
 // Begin applies req to its session and returns the partitions to read, in order. They are a
 // copy, because the session may change while the fetch waits. The Fetch is zero for a full
 // fetch. byID says whether req identifies topics by ID. The sessions of other users do not
-// exist for the caller, because they list their topics.
-func (c *Cache) Begin(user string, req *message.FetchRequest, byID bool, view View, now time.Time) (Fetch, []Position, error) {
-	requested := positionsOf(req)
+// exist for the caller, because they list their topics. The partitions of req are appended to the empty buffer,
+// which the session does not keep.
+func (c *Cache) Begin(user string, req *message.FetchRequest, buffer []Position, byID bool, view View, now time.Time) (Fetch, []Position, error) {
+	requested := appendPositions(buffer, req)
 	if req.SessionEpoch == FinalEpoch || req.SessionEpoch == InitialEpoch {
 		if req.SessionID != 0 {
 			c.remove(c.find(user, req.SessionID))

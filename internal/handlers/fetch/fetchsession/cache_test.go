@@ -54,7 +54,7 @@ func TestMemoryBudgetLimitsPartitions(t *testing.T) {
 		t.Error("a session beyond the budget was created")
 	}
 	grow := &message.FetchRequest{SessionID: id, SessionEpoch: 1, Topics: []message.FetchTopic{{Topic: "c", Partitions: make([]message.FetchPartition, 1)}}}
-	if _, _, err := c.Begin("", grow, false, View{}, now); kafka.CodeOf(err) != kafka.FetchSessionIDNotFound {
+	if _, _, err := c.Begin("", grow, nil, false, View{}, now); kafka.CodeOf(err) != kafka.FetchSessionIDNotFound {
 		t.Errorf("growing beyond the budget: got %v, want FETCH_SESSION_ID_NOT_FOUND", err)
 	}
 	if sessions, partitions := c.Size(); sessions != 0 || partitions != 0 {
@@ -94,7 +94,7 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 			if got := 1 + fill(bob); got != tt.ofBob {
 				t.Errorf("bob got %d sessions, want %d", got, tt.ofBob)
 			}
-			if _, _, err := c.Begin(bob.User, &message.FetchRequest{SessionID: first, SessionEpoch: 1}, false, View{}, now); err != nil {
+			if _, _, err := c.Begin(bob.User, &message.FetchRequest{SessionID: first, SessionEpoch: 1}, nil, false, View{}, now); err != nil {
 				t.Errorf("bob's first session: %v", err)
 			}
 		})
@@ -133,7 +133,7 @@ func TestAbandonedSessionsEnd(t *testing.T) {
 			time.Sleep(time.Minute)
 			synctest.Wait()
 			req := &message.FetchRequest{SessionID: ids["active"], SessionEpoch: minute}
-			if _, _, err := c.Begin("active", req, false, View{}, time.Now()); err != nil {
+			if _, _, err := c.Begin("active", req, nil, false, View{}, time.Now()); err != nil {
 				t.Fatal(err)
 			}
 			for user, want := range map[string]bool{"paused": minute < 15, "gone": minute < 2} {

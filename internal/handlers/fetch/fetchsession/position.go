@@ -48,9 +48,8 @@ func CountPartitions(req *message.FetchRequest) int {
 	return n
 }
 
-// positionsOf returns the distinct partitions of req, in request order.
-func positionsOf(req *message.FetchRequest) []Position {
-	positions := make([]Position, 0, CountPartitions(req))
+// appendPositions appends the distinct partitions of req to an empty slice, in request order.
+func appendPositions(positions []Position, req *message.FetchRequest) []Position {
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {

@@ -31,7 +31,7 @@ func TestRepeatedPartitionKeepsItsFirstPlaceAndLastValues(t *testing.T) {
 			}
 			req.Topics = append(req.Topics, topic)
 		}
-		if got := positionsOf(&req); !slices.Equal(got, want) {
+		if got := appendPositions(nil, &req); !slices.Equal(got, want) {
 			t.Fatalf("%+v:\n got %+v\nwant %+v", req.Topics, got, want)
 		}
 	}

@@ -45,7 +45,7 @@ func (c *consumer) begin(forgotten ...int32) (Fetch, []Position) {
 	c.epoch++
 	req := &message.FetchRequest{SessionID: c.id, SessionEpoch: c.epoch}
 	req.ForgottenTopicsData = []message.FetchForgottenTopic{{Topic: "t", Partitions: forgotten}}
-	f, positions, err := c.cache.Begin("", req, false, View{}, time.Now())
+	f, positions, err := c.cache.Begin("", req, nil, false, View{}, time.Now())
 	if err != nil {
 		c.t.Fatal(err)
 	}
