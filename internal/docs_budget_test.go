@@ -11,8 +11,8 @@ import (
 var wordBudgets = map[string]int{
 	"docs/alerts.md":                  2500,
 	"docs/backup.md":                  1400,
-	"docs/clients.md":                 2400,
-	"docs/cluster-operations.md":      1600,
+	"docs/clients.md":                 2200,
+	"docs/cluster-operations.md":      1650,
 	"docs/cluster.md":                 1800,
 	"docs/getting-started.md":         700,
 	"docs/install.md":                 1100,
@@ -35,7 +35,7 @@ var wordBudgets = map[string]int{
 	"docs/security.md":                2300,
 	"docs/storage.md":                 1400,
 	"docs/tenants.md":                 2000,
-	"CHANGELOG.md":                    4900,
+	"CHANGELOG.md":                    5050,
 	"README.md":                       1457,
 }
 

@@ -216,7 +216,7 @@ func (r *roster) departed(registered []kafka.BrokerID, now time.Time) []MissingB
 	missing := []MissingBroker{}
 	for _, id := range slices.Sorted(maps.Keys(r.lastSeen)) {
 		if !slices.Contains(registered, id) {
-			missing = append(missing, MissingBroker{id, "it has stopped or failed; last seen at " + r.lastSeen[id].UTC().Format(time.RFC3339)})
+			missing = append(missing, MissingBroker{id, "it has left the cluster; last seen at " + r.lastSeen[id].UTC().Format(time.RFC3339)})
 		}
 	}
 	return missing

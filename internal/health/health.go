@@ -69,6 +69,20 @@ type Verdict struct {
 // IsBad reports whether anything is wrong.
 func (v Verdict) IsBad() bool { return len(v.Faults) > 0 }
 
+// Lines returns what heads a report on clients, which is nothing if the verdict is healthy.
+func (v Verdict) Lines() []string {
+	if !v.IsBad() {
+		return nil
+	}
+	lines := []string{v.Text}
+	if slices.ContainsFunc(v.Faults, Fault.rejectsWrites) {
+		lines = append(lines, "Quotas count each retry of a rejected write, so producers may show as throttled until that ends.")
+	}
+	return lines
+}
+
+func (f Fault) rejectsWrites() bool { return f.Kind != Down } // a broker that is down counts nothing
+
 // Combine returns the verdict on the faults that some brokers report.
 func Combine(reported []Fault) Verdict {
 	faults := []Fault{}

@@ -66,7 +66,7 @@ func importCluster(a *app.App, c *cobra.Command, dryRun bool) error {
 		return a.PrintJSON(result)
 	}
 	printProvisioned(a, "imported", result)
-	a.Note("start each broker with an empty data.dir, and give the clients all brokers' addresses; %s is unchanged", cfg.DataDir)
+	a.Note("start each broker with an empty data.dir, and give the clients all brokers' addresses; the directory %s is unchanged", cfg.DataDir)
 	return nil
 }
 
@@ -94,8 +94,8 @@ func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image, dryRun b
 		}
 	}
 	if len(bursts) > 0 && cfg.Quota.Scope == config.ClusterScope {
-		a.Note("warning: with quota.scope=cluster, the brokers split a burst, so multiply these by the number of brokers: %s",
-			strings.Join(bursts, ", "))
+		a.Note("warning: with quota.scope=cluster, the brokers split a burst; "+
+			"for a client that uses only one of them, multiply these by the number of brokers: %s", strings.Join(bursts, ", "))
 	}
 	return nil
 }

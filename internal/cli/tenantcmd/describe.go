@@ -157,7 +157,9 @@ func printTenantStatus(a *app.App, t *stored.Tenant, s tenantadmin.Status) {
 
 func printFaults(a *app.App, s tenantadmin.Status) {
 	if s.Health.IsBad() {
-		a.PrintLine("%s", s.Health.Text)
+		for _, line := range s.Health.Lines() {
+			a.PrintLine("%s", line)
+		}
 		a.PrintLine("")
 	}
 }

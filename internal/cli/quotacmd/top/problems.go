@@ -31,11 +31,11 @@ func rejectedRows(applications []report.ClientUsage) (rows []RejectedRow) {
 }
 
 // faultLines has the verdict, if something is wrong with the brokers.
-func (r Report) faultLines() []string {
-	if !r.Health.IsBad() {
-		return nil
+func (r Report) faultLines() (lines []string) {
+	for _, line := range r.Health.Lines() {
+		lines = append(lines, output.Printable(line))
 	}
-	return []string{output.Printable(r.Health.Text)}
+	return lines
 }
 
 // problemLines says who is rejected, who uses up a shared limit, and what helps against a wait for syncs.

@@ -22,3 +22,12 @@ func TestFaultReplacesTheAdviceOnSyncs(t *testing.T) {
 		t.Errorf("with a fault: got %q, want no advice", r.problemLines())
 	}
 }
+
+func TestThrottlesOfRetriesAreExplained(t *testing.T) {
+	for kind, want := range map[health.Kind]int{health.Stalled: 2, health.DiskFull: 2, health.Down: 1} {
+		r := Report{Health: health.Combine([]health.Fault{{Kind: kind, Brokers: []int32{1}}})}
+		if got := r.faultLines(); len(got) != want || got[0] != r.Health.Text || strings.Contains(got[want-1], "retry") != (want == 2) {
+			t.Errorf("%s: got %q, want the verdict and %d lines on retries", kind, got, want-1)
+		}
+	}
+}
