@@ -32,6 +32,7 @@ type bystander struct {
 	consumer bool // the wait ends when a waiting fetch returns the record
 	secure   bool
 	twoCores bool
+	large    bool // one batch of 900 kB in flight instead, which saturates the disk
 }
 
 var bystanders = []bystander{
@@ -43,6 +44,8 @@ var bystanders = []bystander{
 	{name: "bystander-consumer", busy: []int{64}, gzip: true, consumer: true},
 	{name: "bystander-tls", busy: []int{64}, gzip: true, secure: true},
 	{name: "bystander-2-cores", busy: []int{4, 64}, gzip: true, twoCores: true},
+	{name: "bystander-30-large", busy: []int{30}, twoCores: true, large: true},
+	{name: "bystander-300-large", busy: []int{300}, twoCores: true, large: true},
 }
 
 // run gives the brokers the first core or two, and the clients the last.
@@ -110,10 +113,14 @@ func (w bystander) round(b *testing.B, env *environment, t *target) (s sample) {
 	var stopped atomic.Bool
 	sent := make([]atomic.Int64, len(w.busy))
 	for tenant, n := range w.busy {
-		busy, frames := connect(fmt.Sprint("busy", tenant), n, orders(b, 200, w.gzip))
+		batch, window := orders(b, 200, w.gzip), 5
+		if w.large {
+			batch, window = newBatch(900_000), 1
+		}
+		busy, frames := connect(fmt.Sprint("busy", tenant), n, batch)
 		for i, c := range busy {
 			g.Go(func() error {
-				return c.produce(5, func(int) []byte {
+				return c.produce(window, func(int) []byte {
 					if stopped.Load() {
 						return nil
 					}
