@@ -63,6 +63,8 @@ func (s *set) configure(minVersion, maxVersion uint16) {
 		s.configs[auth] = &tls.Config{
 			Certificates: certs, MinVersion: minVersion, MaxVersion: maxVersion,
 			ClientAuth: kind, ClientCAs: s.clientCAs.Pool, VerifyConnection: CheckClientNames,
+			// A client needs its whole response. Small records would only cost a system call for each kilobyte.
+			DynamicRecordSizingDisabled: true,
 		}
 	}
 }
