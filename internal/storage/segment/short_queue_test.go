@@ -46,3 +46,23 @@ func TestQueueIsShortOnlyWhileSmallCommitsWait(t *testing.T) {
 		d.between("ms of the queue after the last quiet commit", d.queueMillis(rate), 9, 15)
 	})
 }
+
+// The kernel would write what is left of all logs at once, without turns.
+func TestLightLogsKeepLittleUnwrittenOnAContendedDisk(t *testing.T) {
+	const rate = 20e6
+	for _, contended := range []bool{false, true} {
+		onSlowDisk(t, rate, 0, func(d *slowStore) {
+			if contended {
+				d.busy("backfill", 4, 2*rate)
+			}
+			logs := d.topic("events", 12, storage.FlushAlways)
+			d.produce(newTeam("light"), logs, 20, 1000, 12*17_000)
+			time.Sleep(20 * time.Second)
+			for _, l := range logs {
+				if got := l.unwritten(); (got < 2*maxCopyBytes) != contended {
+					d.t.Errorf("contended %t: %v has %d bytes unwritten, want less than %d only on a contended disk", contended, l.tp, got, 2*maxCopyBytes)
+				}
+			}
+		})
+	}
+}

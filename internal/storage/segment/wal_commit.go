@@ -270,7 +270,7 @@ func (g *groupCommit) commit() {
 		l.backlog.Remove(c.to.end)
 		l.publishSoon()
 		l.commit.finish(l, nil)
-		l.writeCopied(c.to)
+		l.writeCopied(c.to, start)
 	}
 }
 

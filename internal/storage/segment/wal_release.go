@@ -29,6 +29,11 @@ const (
 	// have megabytes to write, and a larger commit waits for that. On a volume of 125 MB/s, this lowers the p99 of
 	// 16 KiB batches from 60 to 20 ms. With 2 MiB it stays at 47.
 	maxCopiedUnwritten = 512 << 10
+
+	// On a contended disk, more than maxCopyBytes are also written once per copiedInterval. Otherwise the kernel
+	// writes those of all logs at once every 30 s, without turns. With 12 light logs on a disk of 20 MB/s, that
+	// stops their commits for 0.6 s.
+	copiedInterval = 4 * time.Second
 )
 
 // walLog is a Log as the WAL sees it.
@@ -43,10 +48,14 @@ func (l walLog) SyncedTo() (offset int64, offline bool) {
 }
 
 // writeCopied begins an early write if one is due after a commit through the WAL.
-func (l *Log) writeCopied(to position) {
-	if to.size-to.seg.writtenTo() < maxCopiedUnwritten || !l.takesTurns() || l.writingCopied.Swap(true) {
+func (l *Log) writeCopied(to position, now time.Time) {
+	unwritten := to.size - to.seg.writtenTo()
+	overdue := unwritten > maxCopyBytes && now.Sub(l.commit.wroteCopied) > copiedInterval && l.store.isContended()
+	due := unwritten >= maxCopiedUnwritten || overdue
+	if !due || !l.takesTurns() || l.writingCopied.Swap(true) {
 		return
 	}
+	l.commit.wroteCopied = now
 	l.store.spawn(func() {
 		defer l.writingCopied.Store(false)
 		l.writeEarly(l.owner())
