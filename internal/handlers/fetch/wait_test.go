@@ -1,15 +1,25 @@
 package fetch_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"kaasd/internal/codec/message"
 	. "kaasd/internal/handlers/handlerstest"
+	"kaasd/internal/handlers/request"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
+
+// leasedCluster can lose its lease while a fetch waits.
+type leasedCluster struct {
+	request.Cluster
+	lost atomic.Bool
+}
+
+func (c *leasedCluster) Serving() bool { return !c.lost.Load() }
 
 func TestFullFetchReadsOnlyChangedLogsAfterItsWait(t *testing.T) {
 	const partitions = 30
@@ -29,11 +39,12 @@ func TestFullFetchReadsOnlyChangedLogsAfterItsWait(t *testing.T) {
 			alone: true, // or the fetch could respond before that log is gone
 			reads: 1, code: kafka.UnknownTopicOrPartition, highWatermark: -1,
 		},
-		"lease in doubt": {event: func(r *Fixture, _ kafka.TopicID) { r.Cluster = NotServing{Cluster: r.Cluster} }, reads: partitions},
+		"lease in doubt": {event: func(r *Fixture, _ kafka.TopicID) { r.Cluster.(*leasedCluster).lost.Store(true) }, reads: partitions},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := NewFixture(t)
+				r.Cluster = &leasedCluster{Cluster: r.Cluster}
 				store, topic := trackLogs(r), r.Topic("orders", partitions)
 				req := WideFetch("orders", partitions)
 				req.MaxWaitMs, req.MinBytes, req.SessionEpoch = 500, 1, -1
