@@ -45,7 +45,7 @@ func attacks() []attack {
 		{name: "look-ups", description: "timestamp lookups inside a stored 120 MiB compressed batch",
 			defense: "streaming decompression with a CPU limit", prepare: storeBomb, start: timestampLookups},
 		{name: "waiting", description: "long-polling fetches of 200 empty partitions",
-			defense: "a quarter of queued.max.request.bytes", prepare: createWideTopic, start: longPolls},
+			defense: "memory budget for fetches", prepare: createWideTopic, start: longPolls},
 		{name: "commits", description: "offset commits with 4 KiB of metadata, each for a new group", defense: "memory budget for offsets", start: commits},
 		{name: "slow-readers", description: "50 MiB fetches whose responses are never read",
 			defense: "16 KiB buffered per response under load; connections.write.timeout.ms", prepare: storeBacklog, start: slowReaders},
