@@ -64,7 +64,7 @@ func measureAccuracy(b *testing.B, env *environment) (rows [][]string) {
 		for _, rate := range f.rates {
 			mean += rate / quotaSamples
 		}
-		rows = append(rows, []string{f.direction, f.broker, fmt.Sprintf("%+.1f%%", 100*(mean/quotaRate-1)),
+		rows = append(rows, []string{f.direction, f.broker, fmt.Sprintf("%+.2f%%", 100*(mean/quotaRate-1)),
 			fmt.Sprintf("%.1f to %.1f", slices.Min(f.rates)/1e6, slices.Max(f.rates)/1e6)})
 	}
 	return rows

@@ -153,9 +153,14 @@ func (c *rawConn) produce(window int, next func(n int) []byte) error {
 func (c *rawConn) fetch(t *target, partition int, total *atomic.Int64, more func() bool) error {
 	const firstOffset = 1 // after the record of createTopic
 	size := int32(t.workload.fillBatch)
-	req := kmsg.FetchRequest{Version: fetchVersion, ReplicaID: -1, MaxWaitMillis: 100, MinBytes: 1, MaxBytes: size, SessionEpoch: -1, Topics: []kmsg.FetchRequestTopic{
-		{Topic: t.topic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: int32(partition), CurrentLeaderEpoch: -1, FetchOffset: firstOffset, PartitionMaxBytes: size}}},
-	}}
+	// With a log start offset of 0, kaasd would take this client for KafkaEx, and list its partition when it is throttled.
+	position := kmsg.FetchRequestTopicPartition{
+		Partition: int32(partition), CurrentLeaderEpoch: -1, FetchOffset: firstOffset, LogStartOffset: -1, PartitionMaxBytes: size,
+	}
+	req := kmsg.FetchRequest{
+		Version: fetchVersion, ReplicaID: -1, MaxWaitMillis: 100, MinBytes: 1, MaxBytes: size, SessionEpoch: -1,
+		Topics: []kmsg.FetchRequestTopic{{Topic: t.topic, Partitions: []kmsg.FetchRequestTopicPartition{position}}},
+	}
 	offset := &req.Topics[0].Partitions[0].FetchOffset
 	for more() {
 		start, resp := time.Now(), kmsg.FetchResponse{}
