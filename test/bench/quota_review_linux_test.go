@@ -35,7 +35,7 @@ const reviewedUsers = 50_000
 //	describe --usage  4.6 s  152 MiB
 //
 // The broker took up to 203 MiB, and kept one day's peaks of 32,336 users. Each figure includes up to 34 MiB of the
-// binary. Most of the broker's time for describe --usage goes into JSON, which it encodes twice to reserve its memory.
+// binary. Most of the broker's time for describe --usage goes into JSON.
 func BenchmarkQuotaReview(b *testing.B) {
 	for _, memoryLimit := range []string{"256MiB", "2GiB"} {
 		b.Run(memoryLimit, func(b *testing.B) {

@@ -114,9 +114,6 @@ func sendWhileMuted(conn *harness.Conn, partition int32) error {
 // BenchmarkQuotaAccuracy saturates a produce and a fetch quota of 1 MB/s with 4, 8 and 16
 // connections on the three brokers. It reports the error of the total in the cluster
 // scope, and the largest error of any broker in the broker scope.
-//
-// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
-// the error is 0.2% in both scopes.
 func BenchmarkQuotaAccuracy(b *testing.B) {
 	const limit, warmUp, window = 1e6, 10 * time.Second, 20 * time.Second
 	for scope, budgets := range map[string]int{"broker": 3, "cluster": 1} {
