@@ -14,7 +14,7 @@ const (
 	queueDelay = 10 * time.Millisecond
 
 	// shortQueueDelay replaces queueDelay while small commits wait behind the steps, and for shortQueueTime after
-	// the last one. That costs a fast disk up to a quarter of its throughput, so large writes alone keep the long
+	// the last one. That can cost a fast disk a tenth of its throughput, so large writes alone keep the long
 	// queue. With a shorter time, a producer of a few records per second would find the queue long again.
 	shortQueueDelay = 2 * time.Millisecond
 	shortQueueTime  = time.Second

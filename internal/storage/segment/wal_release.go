@@ -30,9 +30,9 @@ const (
 	// 16 KiB batches from 60 to 20 ms. With 2 MiB it stays at 47.
 	maxCopiedUnwritten = 512 << 10
 
-	// On a contended disk, more than maxCopyBytes are also written once per copiedInterval. Otherwise the kernel
-	// writes those of all logs at once every 30 s, without turns. With 12 light logs on a disk of 20 MB/s, that
-	// stops their commits for 0.6 s.
+	// On a contended disk, more than maxCopyBytes are also written once per copiedInterval. The kernel writes
+	// what is left of all logs at once every 30 s, without turns. Without this rule, the commits of 12 light logs
+	// on a disk of 20 MB/s stop for 0.7 s at that interval.
 	copiedInterval = 4 * time.Second
 )
 
