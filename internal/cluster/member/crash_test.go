@@ -211,6 +211,23 @@ func TestSlowEtcdEvictsNoLiveBroker(t *testing.T) {
 	}
 }
 
+// A challenge takes one write, and its answer gets the time of three more.
+func TestSlowEtcdLeavesACrashToTheLease(t *testing.T) {
+	for delay, want := range map[time.Duration]struct{ evictions, warnings int }{moveWindow / 8: {1, 0}, moveWindow / 4: {0, 2}} {
+		simulate(t, func(t *testing.T, c *testCluster) {
+			for _, b := range c.brokers {
+				b.delayEtcd(kvtest.Txn, delay)
+			}
+			c.brokers[2].crash()
+			c.expectAfter(2*lease, withoutSecond)
+			c.wantEvictions(want.evictions)
+			if got := c.warnings.FilterMessageSnippet("too slow").FilterField(zap.Int32("broker", 2)).Len(); got != want.warnings {
+				t.Errorf("writes of %v: got %d warnings of a slow etcd, want %d", delay, got, want.warnings)
+			}
+		})
+	}
+}
+
 func TestUndecidedChallengeIsWithdrawn(t *testing.T) {
 	for name, f := range map[string]fault.Fault{
 		"slow":       {Delay: time.Second},
