@@ -214,18 +214,19 @@ func (e *Enforcer) Try(month *peaks.Month, q report.TryQuery) (report.Tried, err
 
 // AuditForecast returns a field for the audit line of a change, with the verdicts of the entity's own byte rates. They are
 // computed only if the line is written.
-func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field { return e.auditForecasts(entity)[0] }
+func (e *Enforcer) AuditForecast(entity kafka.Entity) zap.Field { return e.AuditForecasts(entity)[0] }
 
-// AuditResults is AuditForecast for the entity of each result. Only one goroutine at a time may log the fields.
+// AuditResults is AuditForecasts for the entities of the results.
 func (e *Enforcer) AuditResults(results []Result) []zap.Field {
-	return e.auditForecasts(report.Each(results, func(r Result) kafka.Entity {
+	return e.AuditForecasts(report.Each(results, func(r Result) kafka.Entity {
 		entity, _ := e.model.ParseEntity(r.Components) // a rejected change has no such line
 		return entity
 	})...)
 }
 
-// auditForecasts shares one copy of the peaks, because a prefix or a default needs those of all client IDs.
-func (e *Enforcer) auditForecasts(entities ...kafka.Entity) []zap.Field {
+// AuditForecasts is AuditForecast for several entities. They share one copy of the peaks, because a prefix or a default
+// needs those of all client IDs. Only one goroutine at a time may log the fields.
+func (e *Enforcer) AuditForecasts(entities ...kafka.Entity) []zap.Field {
 	shared := sync.OnceValue(func() *forecaster {
 		month := &peaks.Month{Now: time.Now(), Missing: e.options.Clustered}
 		month.Snapshots = append(month.Snapshots, e.shared.snapshot(report.SelectionOf(entities...)))

@@ -57,17 +57,20 @@ func (p *Pool) settings() settings {
 }
 
 // auditChanges logs each difference between two policies.
-func auditChanges(a *watch.Audit, old, next *Policy, forecast func(kafka.Entity) zap.Field) {
+func auditChanges(a *watch.Audit, old, next *Policy, forecasts func(...kafka.Entity) []zap.Field) {
 	defer a.Close()
-	entities := map[string]kafka.Entity{}
-	for _, entity := range slices.AppendSeq(slices.Collect(maps.Keys(next.Quotas)), maps.Keys(next.Observed)) {
-		entities[entity.String()] = entity
+	fields := map[string]zap.Field{}
+	if forecasts != nil {
+		entities := slices.AppendSeq(slices.Collect(maps.Keys(next.Quotas)), maps.Keys(next.Observed))
+		for i, field := range forecasts(entities...) {
+			fields[entities[i].String()] = field
+		}
 	}
 	before, after := old.parts(), next.parts()
 	for i, kind := range partKinds {
 		auditParts(a, kind.message, kind.field, before[i], after[i], func(name string) zap.Field {
-			if entity, isQuota := entities[name]; isQuota && kind.field == "entity" && forecast != nil {
-				return forecast(entity)
+			if field, isQuota := fields[name]; isQuota && kind.field == "entity" {
+				return field
 			}
 			return zap.Skip()
 		})

@@ -66,3 +66,31 @@ func TestReloadAuditsEachChange(t *testing.T) {
 		}
 	}
 }
+
+// Each call copies the peaks of all client IDs.
+func TestReloadAsksOnceForItsForecasts(t *testing.T) {
+	policyOf := func(names ...string) *Policy {
+		p := &Policy{Quotas: map[kafka.Entity]map[string]float64{}}
+		for _, name := range names {
+			p.Quotas[kafka.UserEntity(name)] = map[string]float64{kafka.ProducerByteRate: 1}
+		}
+		return p
+	}
+	core, logs := observer.New(zap.InfoLevel)
+	calls := 0
+	auditChanges(watch.NewAudit(zap.New(core), "policy.yaml"), policyOf("kept"), policyOf("a", "kept", "b"), func(entities ...kafka.Entity) (fields []zap.Field) {
+		calls++
+		for _, entity := range entities {
+			fields = append(fields, zap.Stringer("forecast", entity))
+		}
+		return fields
+	})
+	if calls != 1 || logs.Len() != 2 {
+		t.Errorf("got %d calls for %d lines, want 1 for 2", calls, logs.Len())
+	}
+	for _, line := range logs.All() {
+		if fields := line.ContextMap(); fields["forecast"] != fields["entity"] {
+			t.Errorf("got %v, want the forecast of the line's entity", fields)
+		}
+	}
+}

@@ -15,8 +15,8 @@ import (
 // use.
 type File struct {
 	*watch.Reloader
-	// Forecast returns a further field for the audit line of a changed quota. It may be nil. Set it before Run.
-	Forecast func(kafka.Entity) zap.Field
+	// Forecasts returns a further field for the audit line of each entity's quota. It may be nil. Set it before Run.
+	Forecasts func(...kafka.Entity) []zap.Field
 
 	path       string
 	check      QuotaChecker
@@ -56,7 +56,7 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	}
 	f.apply(p)
 	if f.active != nil {
-		auditChanges(watch.NewAudit(f.audit, f.path), f.active, p, f.Forecast)
+		auditChanges(watch.NewAudit(f.audit, f.path), f.active, p, f.Forecasts)
 	}
 	f.active, f.hash = p, hash
 	f.log.Info("quota policy loaded", zap.String("file", f.path), zap.String("trigger", string(a.Trigger)), zap.String("sha256", hash),
