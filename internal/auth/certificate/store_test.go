@@ -417,3 +417,9 @@ func TestRunReloadsChangedFiles(t *testing.T) {
 		eventually(t, way.name, func() bool { return serial(s) == next.Serial().String() })
 	}
 }
+
+func TestResponsesBeginWithFullRecords(t *testing.T) {
+	if !newFixture(t).mustOpen().For(None).Config().DynamicRecordSizingDisabled {
+		t.Error("a connection begins with small records, which cost a system call for each kilobyte")
+	}
+}
