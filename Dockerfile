@@ -3,7 +3,7 @@
 # stands in for Kafka's images.
 
 # A label cannot read internal/version/VERSION, so a test keeps this default equal to it.
-ARG VERSION=0.14.0
+ARG VERSION=0.15.0
 
 FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.27 AS build
 WORKDIR /src
