@@ -19,7 +19,7 @@
 //   - CPU is the broker process's user and system time during a round, per GB before compression. It excludes
 //     Kafka's JIT compiler, kernel threads and any fsync after the round.
 //   - For quota accuracy, four connections per direction saturate a client ID quota. Measurement starts after
-//     the initial burst, and has -quota-window 22s.
+//     the initial burst, and lasts for -quota-window.
 //
 // Records have 1 KiB unless the name says otherwise.
 //
