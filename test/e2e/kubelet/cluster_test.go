@@ -150,8 +150,11 @@ func (s *site) killBrokers(load *load) {
 		const status = " -o 'jsonpath={.status.containerStatuses[0].containerID}'"
 		container := strings.TrimPrefix(s.Run("kubectl -n kafka get pod "+pod+status), "containerd://")
 		s.Run("ctr --address /run/containerd/containerd.sock --namespace k8s.io tasks kill --signal KILL " + container)
-		s.Await(fmt.Sprintf(`for i in $(seq 0 %d); do kubectl -n kafka logs kaasd-$i || true; done |
-			grep 'evicted a broker.*"broker":%d,'`, brokers-1, i))
+		verdicts := s.Await(fmt.Sprintf(`for i in $(seq 0 %d); do kubectl -n kafka logs kaasd-$i || true; done |
+			grep -E 'evict(ed)? a broker.*"broker":%d,'`, brokers-1, i))
+		if !strings.Contains(verdicts, "evicted") {
+			s.t.Fatalf("no broker has evicted %s; the test needs a machine whose disk is idle:\n%s", pod, verdicts)
+		}
 		expectNoStall(s.t, load.awaitProgress("the kill of "+pod))
 		s.Await("kubectl -n kafka get pod " + pod + status + " | grep -v " + container)
 		s.Await("kubectl -n kafka wait --for condition=Ready pod/" + pod)
