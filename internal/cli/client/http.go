@@ -36,6 +36,7 @@ type HTTP struct {
 
 	client         *http.Client
 	user, password string
+	timeout        time.Duration // of a request for JSON
 }
 
 // NewHTTP validates o and reads the files that it names. It does not connect.
@@ -66,7 +67,14 @@ func NewHTTP(o HTTPOptions) (*HTTP, error) {
 		pinCertificate(config, o.Pinned)
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}
-	return &HTTP{strings.TrimSuffix(o.URL, "/"), &http.Client{Transport: transport}, o.User, password}, nil
+	return &HTTP{strings.TrimSuffix(o.URL, "/"), &http.Client{Transport: transport}, o.User, password, timeout}, nil
+}
+
+// Patient returns a client for a report on all users, which takes the broker seconds if there are 100,000.
+func (h *HTTP) Patient() *HTTP {
+	patient := *h
+	patient.timeout = time.Minute
+	return &patient
 }
 
 func validateURL(text string) error {
@@ -96,7 +104,8 @@ func (r Response) Summary() string {
 	return fmt.Sprintf("%.200s", line)
 }
 
-const maxResponseSize = 64 << 20
+// maxResponseSize has room for a report on 100,000 users, which takes 53 MB if their names are short.
+const maxResponseSize = 256 << 20
 
 // Get requests path. An error status is not an error.
 func (h *HTTP) Get(ctx context.Context, path string, timeout time.Duration) (Response, error) {
@@ -146,7 +155,7 @@ func (h *HTTP) PostJSON(ctx context.Context, path string, content, v any) error 
 }
 
 func (h *HTTP) requestJSON(ctx context.Context, method, path string, content []byte, v any) ([]byte, error) {
-	resp, err := h.do(ctx, method, path, content, timeout)
+	resp, err := h.do(ctx, method, path, content, h.timeout)
 	if err != nil {
 		return nil, err
 	}

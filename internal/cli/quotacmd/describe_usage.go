@@ -69,11 +69,11 @@ func (d *quotaDescribe) describeUsage(c *cobra.Command, entity clientquota.Entit
 	}
 	var r admin.Review
 	if d.file == "" {
-		_, err = h.GetJSON(c.Context(), "/v1/quotas/review?"+query.Encode(), &r)
+		_, err = h.Patient().GetJSON(c.Context(), "/v1/quotas/review?"+query.Encode(), &r)
 	} else if draft, readErr := draftOfFile(d.file); readErr != nil {
 		err = readErr
 	} else {
-		err = h.PostJSON(c.Context(), "/v1/quotas/review-draft?"+query.Encode(), draft, &r)
+		err = h.Patient().PostJSON(c.Context(), "/v1/quotas/review-draft?"+query.Encode(), draft, &r)
 	}
 	if err != nil {
 		return err
