@@ -52,6 +52,7 @@ func TestSystemd(t *testing.T) {
 	image.load(t, "systemd")
 	t.Run("install", testInstall)
 	t.Run("init", testInitBesidePackage)
+	t.Run("logins", testLoginsWithoutInit)
 	t.Run("upgrade", testUpgrade)
 }
 
@@ -143,6 +144,22 @@ func testInstall(t *testing.T) {
 	expectRecords(t, localBroker, "kept")
 
 	shell(t, "apt-get remove -y kaasd; test -f /var/lib/kaasd/clean; id kaasd; ! pgrep -x kaasd")
+}
+
+func testLoginsWithoutInit(t *testing.T) {
+	boot(t)
+	installDeb(t, "new")
+	shell(t, documented(t, "sudo systemctl enable ")+"; "+documented(t, "sudo install "))
+	password := shell(t, documented(t, "sudo kaasd user add ")+" 2>&1 | sed -n 's/^password: //p'")
+	listeners := strings.Split(documented(t, "The broker asks for a login "), "`")[1]
+	shell(t, "echo '"+listeners+"' >>"+settings+"; "+documented(t, "sudo systemctl restart "))
+
+	list := []string{"-b", localBroker, "-L", "-m", "3"}
+	login := []string{"-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=SCRAM-SHA-512", "-Xsasl.username=alice", "-Xsasl.password=" + password}
+	await(t, "1 brokers", "kcat", append(login, list...)...)
+	if output, err := try("kcat", list...); err == nil {
+		t.Errorf("a client without a login got %s", output)
+	}
 }
 
 func testUpgrade(t *testing.T) {
