@@ -24,14 +24,11 @@ import (
 func (c *Config) Warn(log *zap.Logger) {
 	c.WarnAboutSettings(log)
 	c.WarnAboutListeners(log, c.Listeners)
-	users := &credstore.Snapshot{}
-	if data, err := credstore.Read(c.CredentialsFile); err == nil {
-		if parsed, _, err := credstore.Parse(data); err == nil {
-			users = parsed
-		}
-	}
+	users := c.ReadUsers()
 	c.WarnAboutUsers(log, users)
-	c.warnAboutDefaultModel(log, users)
+	if text := c.DefaultModelWarning(users); text != "" {
+		log.Warn(text)
+	}
 	if _, err := c.CheckLoginsAreAsked(users); err != nil {
 		log.Warn(err.Error())
 	}
@@ -41,6 +38,16 @@ func (c *Config) Warn(log *zap.Logger) {
 	for _, text := range c.certificateLockouts(users) {
 		log.Warn(text)
 	}
+}
+
+// ReadUsers returns the credentials file, or no users if it is missing or invalid.
+func (c *Config) ReadUsers() *credstore.Snapshot {
+	if data, err := credstore.Read(c.CredentialsFile); err == nil {
+		if users, _, err := credstore.Parse(data); err == nil {
+			return users
+		}
+	}
+	return &credstore.Snapshot{}
 }
 
 // WarnAboutSettings is Warn without the credentials file. A running broker passes
@@ -191,19 +198,20 @@ var enableAuthType = map[string]string{
 	credstore.AuthServiceAccount: "enable OAUTHBEARER on a SASL listener",
 }
 
-// warnAboutDefaultModel logs the users with a quota that a cluster enforces only because of its default model.
+// DefaultModelWarning names the users with a quota that a cluster enforces only because of its default model, or is "".
 // A policy file needs no such warning, because the user model rejects one that has these quotas.
-func (c *Config) warnAboutDefaultModel(log *zap.Logger, file *credstore.Snapshot) {
+func (c *Config) DefaultModelWarning(file *credstore.Snapshot) string {
 	var names []string
 	for _, u := range file.Sorted() {
 		if u.Quotas[kafka.RequestPercentage] > 0 || u.Quotas[kafka.ControllerMutationRate] > 0 {
 			names = append(names, u.Username)
 		}
 	}
-	if len(names) > 0 && c.Cluster.Enabled() && c.Unchosen.QuotaModel {
-		log.Warn(fmt.Sprintf("in a cluster, quota.model defaults to kafka, which enforces the request and mutation quotas of %q (%d in all; "+
-			"set quota.model=kafka to confirm that, or quota.model=user to ignore them)", names[:min(len(names), maxLoggedUsers)], len(names)))
+	if len(names) == 0 || !c.Cluster.Enabled() || !c.Unchosen.QuotaModel {
+		return ""
 	}
+	return fmt.Sprintf("in a cluster, quota.model defaults to kafka, which enforces the request and mutation quotas of %q (%d in all; "+
+		"set quota.model=kafka to confirm that, or quota.model=user to ignore them)", names[:min(len(names), maxLoggedUsers)], len(names))
 }
 
 // WarnAboutUsers logs the users in the credentials file that no listener can authenticate.

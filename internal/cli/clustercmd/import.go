@@ -79,6 +79,9 @@ func checkQuotas(a *app.App, cfg *config.Config, image *metadata.Image, dryRun b
 	} else if err != nil {
 		a.Note("warning: the brokers will not start with these settings: %v", err)
 	}
+	if text := cfg.DefaultModelWarning(cfg.ReadUsers()); text != "" {
+		a.Note("warning: %s", text)
+	}
 	names := slices.Sorted(maps.Keys(rates))
 	if len(names) > 0 && cfg.SetBy("quota.scope") == "" {
 		rate := cmp.Or(rates[names[0]].Produce, rates[names[0]].Fetch)

@@ -39,6 +39,8 @@ func TestImportChecksTheQuotasOfTheFiles(t *testing.T) {
 		{"quota-policy-file", "{version: 1, pools: [{name: etl, users: [e], fetch: 1MiB}]}", "", false, ` pool etl has 1.0 MiB/s`},
 		{"quota-policy-file", "{version: 1, broker: {produce: 1MiB}}", "", false, `^<nil>$`},
 		{"tenants-file", "{version: 2, tenants: [{name: shop, namespace: true, produce: 1MiB}]}", "", true, ` tenant shop has 1.0 MiB/s`},
+		{"credentials-file", strings.Replace(users, `"producerByteRate":1024,"burst":"5s"`, `"requestPercentage":5`, 1), "", true,
+			`^warning: .* enforces the request and mutation quotas of \["alice"\].*\n<nil>$`},
 		{"credentials-file", "{", "cluster", false, `(?s)^warning: the brokers will not start .*\n<nil>$`},
 		{"quota-policy-file", missing, "cluster", false, `^warning: the brokers will not start .*\n<nil>$`},
 		{"quota-policy-file", missing, "cluster", true, `^[^\n]*/file[^\n]*$`},
