@@ -53,6 +53,10 @@ function verdictBanner({ health: { text, faults }, status: { data } }) {
     if (kind === "disk_full" && data.disk) return [freeSpace(data.disk)];
     return kind === "offline" ? ["Clients get KAFKA_STORAGE_ERROR. Repair the disk, and restart the broker."] : [];
   });
+  // A broker that is down counts nothing.
+  if (faults.some(({ kind }) => kind !== "down")) {
+    remedies.push("Quotas count each retry of a rejected write, so producers may show as throttled until that ends.");
+  }
   return faults.length > 0 && banner("bad", `${text[0].toUpperCase()}${text.slice(1)}.`, remedies.join(" "));
 }
 

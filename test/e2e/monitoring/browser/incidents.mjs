@@ -19,4 +19,5 @@ export async function waitForMemory(page) {
 /** @param {Page} page */
 export async function offlinePartition(page) {
   await shows(page, "#banners", /^1 partition has been offline for \w+: the broker's log has the cause\. Clients get KAFKA_STORAGE_ERROR/);
+  await shows(page, "#banners", /Quotas count each retry of a rejected write/);
 }
