@@ -198,9 +198,16 @@ func timePolicy(r *featureRun, entries int) {
 	if got := r.command("quota describe", "", "quota describe"); !strings.Contains(got, fmt.Sprint("user", entries-1)) {
 		r.b.Fatalf("the last quota is missing from:\n%s", got)
 	}
+	r.command("quota set", "", "quota set --user user0 produce=2MiB")
+	r.command("quota set of a default", "", "quota set --user-default produce=2MiB")
+	r.time("quota resolve", harness.Command(r.Binary, "quota", "resolve", "--user", "user0", "--http", "http://"+r.HTTP).Run)
+	r.command("quota describe --usage", "", "quota describe --usage")
+	r.command("quota import", r.command("quota export", "", "quota export"), "quota import -")
+	r.command("quota unset", "", "quota unset --user user0 produce")
 	r.command("acl add", "", "acl add --user reader --operation read --topic "+strings.Join(topics, " --topic "))
 	r.command("tenant apply", tenants, "tenant apply -")
 	r.command("tenant list", "", "tenant list")
+	r.command("tenant describe", "", "tenant describe team0")
 	r.time("/metrics and /v1/status", func() error { return r.get("/metrics", "/v1/status") })
 }
 
