@@ -27,15 +27,15 @@ const reviewedUsers = 50_000
 // quota describe --usage, for 50,000 users that have all produced and fetched. measured-users is how many of their
 // peaks fit into the broker's memory.
 //
-// Measured with a memory limit of 256 MiB, on 2 cores of an Intel Xeon at 2 GHz:
+// Measured with a memory limit of 256 MiB, with 0.15.0 on 2 cores of an Intel Xeon:
 //
 //	command           time   memory
-//	suggest           1.6 s  103 MiB
-//	suggest --file    4.1 s  289 MiB
-//	describe --usage  4.6 s  152 MiB
+//	suggest           0.4 s  100 MiB
+//	suggest --file    1.4 s  275 MiB
+//	describe --usage  1.1 s  130 MiB
 //
-// The broker took up to 203 MiB, and kept one day's peaks of 32,336 users. Each figure includes up to 34 MiB of the
-// binary. Most of the broker's time for describe --usage goes into JSON.
+// The broker took up to 201 MiB, and kept one day's peaks of 32,335 users. Each figure includes up to 35 MiB of the
+// binary.
 func BenchmarkQuotaReview(b *testing.B) {
 	for _, memoryLimit := range []string{"256MiB", "2GiB"} {
 		b.Run(memoryLimit, func(b *testing.B) {

@@ -50,7 +50,7 @@ var fastCommitCases = []fastCommitCase{
 // cluster.fast.commit.rate. A quiet tenant produces and consumes 50 records of 200 bytes a second,
 // with franz-go and no linger. A round measures 8 s of each case.
 //
-// Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
+// docs/performance.md has the case "alone". Measured with 0.7.0 on 2 cores of a Xeon at 2 GHz, Linux 6.18, in three rounds:
 //
 //	another tenant sends              p50; p99 without  with
 //	8 MB/s in batches of 256 KiB      72; 163 ms        3.8; 11 ms

@@ -201,7 +201,7 @@ func TestClusterKeepsItsLeaseUnderCPULimit(t *testing.T) {
 // BenchmarkCPU reports the figures of docs/performance.md#in-a-container. Kafka gets its CPU limit after a warm-up
 // of 10 s, and its waits are cut short when the load ends. Rates can vary by a factor of two between rounds.
 //
-// The other loads, measured with 0.13.0 on 2 cores of an AMD EPYC:
+// Measured with 0.13.0 on 2 cores of an AMD EPYC:
 //
 //	load                                   quiet p99, ms  on Kafka  busy MB/s  on Kafka
 //	0.5 cores, 64 connections with gzip    2.6            2,600     10         7.6
