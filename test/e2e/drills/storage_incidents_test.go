@@ -53,19 +53,14 @@ var storageIncidents = []incident{
 			d.t.Cleanup(d.kill) // before the unmount
 		},
 		cause: func(d *drill) func() {
-			harness.Eventually(d.t, func() error {
-				d.write(5000)
-				if info, err := os.Stat(d.segment()); err != nil || info.Size() < 2*slowdisk.BlockBytes ||
-					!d.disk.LoseAtNextFlush(d.segment(), info.Size()-slowdisk.BlockBytes) {
-					return errors.New("the end of the segment is not in the disk's cache")
+			// If the flush was that of its journal, ext4 stops. No supervisor can then start the broker, as in the row above.
+			for attempt := 1; !d.failFlush(); attempt++ {
+				d.t.Logf("the file system has stopped in attempt %d", attempt)
+				if attempt == 5 {
+					d.t.FailNow()
 				}
-				return nil
-			})
+			}
 			d.keepWriting("checkout", 100)
-			d.awaitFailure(flushFailed)
-			harness.Eventually(d.t, d.disk.Unmount) // ext4 stops if the flush was that of its journal
-			harness.Must(d.t, d.disk.Mount())
-			d.start()
 			return nil
 		},
 		fires: []string{"KaasdDiskFlushFailed"},
@@ -233,6 +228,26 @@ func (d *drill) awaitFailure(line string) {
 	if d.Wait() == nil {
 		d.t.Error("the broker has exited with status 0")
 	}
+}
+
+// failFlush makes the broker exit, and starts it again. It reports whether the file system has outlasted the failure.
+func (d *drill) failFlush() (writable bool) {
+	harness.Eventually(d.t, func() error {
+		d.write(5000)
+		if info, err := os.Stat(d.segment()); err != nil || info.Size() < 2*slowdisk.BlockBytes ||
+			!d.disk.LoseAtNextFlush(d.segment(), info.Size()-slowdisk.BlockBytes) {
+			return errors.New("the end of the segment is not in the disk's cache")
+		}
+		return nil
+	})
+	stopWriting := d.keepWriting("checkout", 100)
+	d.awaitFailure(flushFailed)
+	stopWriting()
+	writable = os.WriteFile(filepath.Join(d.disk.Dir, "probe"), nil, 0o600) == nil
+	harness.Eventually(d.t, d.disk.Unmount)
+	harness.Must(d.t, d.disk.Mount())
+	d.start()
+	return writable
 }
 
 // segment returns the path of the first segment of a partition.
