@@ -36,6 +36,7 @@
 //     writes single records of 512 bytes to each partition in turn. The broker's CPU includes the producer's part.
 //   - quotas-and-pools: the connections of sustained-1000k with batches of 16 KiB, below a client ID quota,
 //     and on kaasd also a pool and a broker total.
+//   - bystander-*, slow-disk-*, shared-broker: see the types bystander, slowDisk and sharedBroker.
 //
 // In -brokers, kaasd-os is kaasd with log.flush=os, kaasd-cpu-turns has tenants.turns=cpu, and kaasd-no-turns
 // has tenants.turns=none. compare_test.go describes each flag and its default.
