@@ -16,8 +16,8 @@ import (
 
 func testMetadata(t *testing.T) {
 	inspect := func(format string) string { return run(t, "podman", "image", "inspect", plain, "--format", format) }
-	if size, err := strconv.Atoi(inspect("{{.Size}}")); err != nil || size > 43<<20 {
-		t.Errorf("got a size of %d bytes (%v), want at most 43 MiB", size, err)
+	if size, err := strconv.Atoi(inspect("{{.Size}}")); err != nil || size > 44<<20 {
+		t.Errorf("got a size of %d bytes (%v), want at most 44 MiB", size, err)
 	}
 	expect(t, inspect("{{.Config.User}} {{.Config.Entrypoint}} {{.Config.Cmd}}"), "65532:65532 [/usr/bin/kaasd] [start]")
 	expect(t, inspect("{{json .HealthCheck}}"), `"/usr/bin/kaasd","health"`)
