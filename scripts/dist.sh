@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022
 export CGO_ENABLED=0
-nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 cyclonedx=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 # semver VERSION: converts a version, or the output of git describe, to one that dpkg and
