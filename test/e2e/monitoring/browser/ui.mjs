@@ -214,7 +214,7 @@ export async function brokerGone(page) {
 
 export async function brokerBackWithFullDisk(page) {
   await shows(page, "#connection", /Live/);
-  await shows(page, "#banners", /^Writes have been rejected for \w+: the disk is full.*\(log.disk.reserve\).$/);
+  await shows(page, "#banners", /^Writes have been rejected for \w+: the disk is full.*\(log.disk.reserve\). Quotas count each retry .* until that ends.$/);
 }
 
 /** A test cannot fill the disk, so this step edits the broker's responses. */
