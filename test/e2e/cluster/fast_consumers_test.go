@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -80,6 +81,9 @@ func TestDefaultConsumersWhileBrokersAndMembersAreKilled(t *testing.T) {
 		times := c.Deliveries(calm)
 		median := times[len(times)/2]
 		t.Logf("%s read %d records; between the faults, %d took p50 %v and p99 %v", c.Library, len(c.ReadAt()), len(times), median, times[len(times)*99/100])
+		if rewinds := c.Rewinds(); len(rewinds) > 0 {
+			t.Logf("%s committed %v after higher offsets", c.Library, rewinds)
+		}
 		if soak.On && median >= smallPut {
 			t.Errorf("%s: got a median delivery of %v, want less than an upload's %v", c.Library, median, smallPut)
 		}
@@ -182,11 +186,16 @@ func (d *defaultConsumers) checkOffsets(ctx context.Context, c *consumers.Consum
 		return err
 	}
 	for partition, want := range acknowledged {
-		if got, _ := stored.Lookup(numberedTopic, partition); got.At < want {
+		if got, _ := stored.Lookup(numberedTopic, partition); got.At < want && !hasRewoundTo(c, partition, got.At) {
 			d.t.Errorf("%s: got the offset %d in partition %d, want at least the acknowledged %d", c.Library, got.At, partition, want)
 		}
 	}
 	return nil
+}
+
+// hasRewoundTo reports whether the consumer itself has replaced a higher offset by exactly this one. Its report may be under way.
+func hasRewoundTo(c *consumers.Consumer, partition int32, offset int64) bool {
+	return c.WaitUntil(func() bool { return slices.Contains(c.Rewinds(), consumers.Position{Partition: partition, Offset: offset}) }) == nil
 }
 
 // auditOffsets repeats checkOffsets in the background.

@@ -45,6 +45,7 @@ type Consumer struct {
 	mu        sync.Mutex
 	readAt    map[Position]time.Time // the first time
 	committed map[int32]int64        // the highest offset
+	rewinds   []Position             // commits that have followed a higher one
 }
 
 // Start runs a consumer until it is killed or the test ends.
@@ -96,6 +97,9 @@ func (c *Consumer) record(lines io.ReadCloser) {
 		}
 		c.mu.Lock()
 		if kind == "committed" {
+			if p.Offset < c.committed[p.Partition] {
+				c.rewinds = append(c.rewinds, p)
+			}
 			c.committed[p.Partition] = max(c.committed[p.Partition], p.Offset)
 		} else if kind == "read" && c.readAt[p].IsZero() {
 			c.readAt[p] = now
@@ -116,6 +120,14 @@ func (c *Consumer) Committed() map[int32]int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.committed)
+}
+
+// Rewinds returns the acknowledged commits that have followed a higher one. kafka-go makes them after a failover: a new
+// generation fetches its offsets, then commits a record of the old one, and then reads from what it has fetched.
+func (c *Consumer) Rewinds() []Position {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.rewinds)
 }
 
 // Deliveries returns the sorted times from sending to reading, of those records that it has read.
