@@ -195,7 +195,9 @@ func (d *defaultConsumers) checkOffsets(ctx context.Context, c *consumers.Consum
 
 // hasRewoundTo reports whether the consumer itself has replaced a higher offset by exactly this one. Its report may be under way.
 func hasRewoundTo(c *consumers.Consumer, partition int32, offset int64) bool {
-	return c.WaitUntil(func() bool { return slices.Contains(c.Rewinds(), consumers.Position{Partition: partition, Offset: offset}) }) == nil
+	return c.WaitUntil(func() bool {
+		return slices.Contains(c.Rewinds(), consumers.Position{Partition: partition, Offset: offset})
+	}) == nil
 }
 
 // auditOffsets repeats checkOffsets in the background.
