@@ -193,9 +193,9 @@ func (d *defaultConsumers) checkOffsets(ctx context.Context, c *consumers.Consum
 	return nil
 }
 
-// hasRewoundTo reports whether the consumer itself has replaced a higher offset by exactly this one. Its report may be under way.
+// hasRewoundTo reports whether kafka-go itself has replaced a higher offset by exactly this one. Its report may be under way.
 func hasRewoundTo(c *consumers.Consumer, partition int32, offset int64) bool {
-	return c.WaitUntil(func() bool {
+	return c.Library == consumers.KafkaGo && c.WaitUntil(func() bool {
 		return slices.Contains(c.Rewinds(), consumers.Position{Partition: partition, Offset: offset})
 	}) == nil
 }
