@@ -19,6 +19,11 @@ const (
 	shortQueueDelay = 2 * time.Millisecond
 	shortQueueTime  = time.Second
 
+	// The queue is short only while steps are in progress for at least fullUse of the time. A disk with time to spare
+	// has no standing queue, so smaller steps would only cost CPU and hold up larger commits. Beside writes of
+	// 100 MB/s to a disk of 500, they took a fifth of a busy tenant's throughput, and helped no quiet one.
+	fullUse = 0.75
+
 	// The queue also covers this many latencies. With one, steps that take only the latency would measure
 	// about the rate that was assumed, and it would barely rise. More lengthen each fsync on a distant disk.
 	queuedLatencies = 2
@@ -90,7 +95,7 @@ const (
 // It measures the disk's rate while steps are in progress, and its latency from steps that find
 // it idle. The slots then hold what the disk does in queueDelay plus twice its latency. If that is
 // too little to fill the disk, steps take only the latency, and the next sample doubles the rate.
-// After Delayed, they hold less for a while.
+// After Delayed, they hold less for a while, if the disk is in full use.
 type Disk struct {
 	slots *Slots
 
@@ -103,6 +108,8 @@ type Disk struct {
 	probing   bool            // no step has ended since then
 	lowered   bool            // a sample has lowered the rate
 	filled    float64         // the part of a step that the last sample's steps had; below 1 if files have less
+	sampled   time.Time       // when the last sample ended
+	use       float64         // the part of that sample's time with a step in progress
 	delayed   time.Time       // when a small commit last waited behind steps
 	short     bool            // the slots are sized for shortQueueDelay
 	sample    diskSample
@@ -140,9 +147,10 @@ type Step struct {
 // NewDisk returns a Disk that has measured nothing.
 func NewDisk() *Disk {
 	return &Disk{
-		slots:  New(usualDepth),
-		speed:  DiskSpeed{Rate: assumedRate, Tenants: 1, Step: minStep, Depth: usualDepth},
-		sample: diskSample{byTenant: map[Tenant]int64{}},
+		slots:   New(usualDepth),
+		sampled: time.Now(),
+		speed:   DiskSpeed{Rate: assumedRate, Tenants: 1, Step: minStep, Depth: usualDepth},
+		sample:  diskSample{byTenant: map[Tenant]int64{}},
 	}
 }
 
@@ -205,7 +213,7 @@ func (s Step) End(bytes int64) {
 }
 
 // Delayed reports a small commit that has run from start until now, and for which a client waits. If it was
-// slow beside steps, the next ones find a shorter queue.
+// slow beside steps that keep the disk busy, the next ones find a shorter queue.
 func (d *Disk) Delayed(start time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -227,7 +235,7 @@ func (d *Disk) addRunning(n int, now time.Time) {
 
 // resize follows the small commits, and lets the disk's queue run empty if a measurement of the latency is due.
 func (d *Disk) resize(now time.Time) {
-	if short := now.Sub(d.delayed) < shortQueueTime; short != d.short && !d.isFirstSample() {
+	if short := d.use >= fullUse && now.Sub(d.delayed) < shortQueueTime; short != d.short && !d.isFirstSample() {
 		d.short = short
 		d.sizeQueue()
 	}
@@ -294,6 +302,8 @@ func (d *Disk) applySample() {
 	d.lowered = d.lowered || rate < d.speed.Rate
 	d.speed.Rate = rate
 	d.filled = float64(s.bytes/s.steps) / float64(d.speed.Step)
+	d.use = s.busy.Seconds() / d.changed.Sub(d.sampled).Seconds()
+	d.sampled = d.changed
 	d.sizeQueue()
 
 	var most int64

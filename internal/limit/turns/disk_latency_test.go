@@ -50,3 +50,25 @@ func TestOnlyASlowCommitBesideStepsShortensTheQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestQueueIsShortOnlyWhileTheDiskIsInFullUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewDisk()
+		for _, tc := range []struct {
+			use  float64
+			want time.Duration
+		}{{0.5, queueDelay}, {0.9, shortQueueDelay}, {0.6, queueDelay}} {
+			for range 200 {
+				start, step := time.Now(), d.Begin(Own("a"))
+				time.Sleep(assumedStepTime)
+				step.End(minStep)
+				time.Sleep(time.Duration(float64(assumedStepTime) * (1/tc.use - 1)))
+				d.Delayed(start)
+			}
+			speed := d.Speed()
+			if got := time.Duration(float64(speed.Queue) / speed.Rate * float64(time.Second)); (got - tc.want).Abs() > time.Microsecond {
+				t.Errorf("with a use of %g: got a queue of %v, want %v", tc.use, got, tc.want)
+			}
+		}
+	})
+}

@@ -157,8 +157,8 @@
 // An fsync waits behind all that is in the disk's queue, and adds its whole file to it. So large reads
 // and writes go to the disk in steps, for which tenants take turns (turns.Disk). A log is written in
 // that way before its fsync (early_write.go). So are the cleaner's files, and fetches of what is not
-// cached (cold_read.go). While a client waits for the small commits of a quiet log, the steps keep that
-// queue shorter (commit.go).
+// cached (cold_read.go). While a client waits for the small commits of a quiet log on a busy disk, the
+// steps keep that queue shorter (commit.go).
 //
 // Each log reports its appends, writes and syncs to package backlog. That package decides which logs
 // are written early, and whose producers wait.
