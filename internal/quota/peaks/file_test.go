@@ -42,6 +42,15 @@ func TestPeaksOfVersion1CarryOver(t *testing.T) {
 			t.Errorf("%g B/s: got %q, want %s", rate, f, want)
 		}
 	}
+
+	reason := func() string { return d.month().Of(Users, "alice").Forecast(model.Produce, 500, 10*time.Second).Reason }
+	if got := reason(); got != tooCoarse {
+		t.Errorf("got the reason %q, want %q", got, tooCoarse)
+	}
+	d.produce("alice", 5200, 0) // too much to fit for certain, and too little to prove a throttle
+	if got := reason(); got != "" {
+		t.Errorf("got the reason %q, want none once a new day is close too", got)
+	}
 }
 
 // sample returns a snapshot that uses every part of the format.

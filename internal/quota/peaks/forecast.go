@@ -54,6 +54,7 @@ const (
 	noTraffic   = "no traffic in 31 days"
 	hasEvicted  = "the broker has dropped peaks to save memory"
 	missingPeer = "the peaks of a broker are missing"
+	tooCoarse   = "the peaks from before the upgrade are too coarse to tell"
 )
 
 // NoOwnPeaks is the forecast for clients whose traffic the broker does not measure apart from that of others.
@@ -63,7 +64,7 @@ var NoOwnPeaks = Forecast{Verdict: Unknown, Reason: "several users have this cli
 func (t Traffic) Forecast(k model.Kind, rate float64, burst time.Duration) Forecast {
 	m, since := t.month, t.since()
 	f := Forecast{MeasuredSeconds: float64(m.Now.Unix() - since), MeasuredDays: int(dayOf(m.Now.Unix())-dayOf(since)) + 1}
-	var need [len(Spans)]float64
+	var need, exactNeed [len(Spans)]float64 // of all days, and of those that are not estimated
 	var clearDays, throttledDays int
 	days := t.days(k)
 	for i := range days {
@@ -78,6 +79,9 @@ func (t Traffic) Forecast(k model.Kind, rate float64, burst time.Duration) Forec
 		wait := 0.0
 		for s, span := range Spans {
 			need[s] = max(need[s], t.need(d, s))
+			if !d.estimated {
+				exactNeed[s] = max(exactNeed[s], t.need(d, s))
+			}
 			wait = max(wait, span*(d.proven[s]/rate-1)-float64(d.lost[s])-burst.Seconds())
 		}
 		if wait > 0 && !t.HasOthers {
@@ -109,6 +113,8 @@ func (t Traffic) Forecast(k model.Kind, rate float64, burst time.Duration) Forec
 		f.Reason = "the peaks cannot show that a burst under a second fits"
 	case t.HasOthers:
 		f.Reason = "the peaks include clients that another quota limits"
+	case slices.Min(exactNeed[:span+1]) <= rate:
+		f.Reason = tooCoarse
 	}
 	if span >= 0 && throttledDays == 0 && !m.Missing && !t.MayLack {
 		f.FitsFrom = RoundUp(lowest)

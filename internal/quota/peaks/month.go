@@ -146,6 +146,7 @@ type combined struct {
 	proven       [len(Spans)]float64 // some part has reached this
 	lost         [len(Spans)]float32
 	throttled    bool
+	estimated    bool    // see isEstimated
 	muted        float32 // seconds
 }
 
@@ -158,6 +159,7 @@ func (t Traffic) days(k model.Kind) (days [Days]combined) {
 		for i, one := range p.directions[k].days(today) {
 			d := &days[i]
 			d.throttled = d.throttled || one.flags&wasThrottled != 0
+			d.estimated = d.estimated || one.flags&isEstimated != 0
 			lost := &p.of.lostOn[one.number%Days]
 			for span, l := range one.peaks {
 				d.highest[span] = max(d.highest[span], l.most())
