@@ -115,7 +115,7 @@ for user in alice bob; do
 done
 cp deploy/compose/teams/tenants.yaml .
 echo 'version: 1' >policy.yaml
-echo 'http_server_config: {headers: {X-Frame-Options: deny}}' >web.yml
+touch web.yml # opens the HTTP API to the host
 echo SASL_PLAINTEXT://localhost:9092 >advertised
 modulus=$(openssl rsa -in tls.key -noout -modulus | cut -d= -f2 | basenc -d --base16 | basenc -w0 --base64url | tr -d =)
 echo '{"keys": [{"kty": "RSA", "kid": "1", "e": "AQAB", "n": "'$modulus'"}]}' >jwks.json

@@ -152,7 +152,7 @@ func testLoginsWithoutInit(t *testing.T) {
 	shell(t, documented(t, "sudo systemctl enable ")+"; "+documented(t, "sudo install "))
 	password := shell(t, documented(t, "sudo kaasd user add ")+" 2>&1 | sed -n 's/^password: //p'")
 	listeners := strings.Split(documented(t, "The broker asks for a login "), "`")[1]
-	shell(t, "echo '"+listeners+"' >>"+settings+"; "+documented(t, "sudo systemctl restart "))
+	shell(t, "sed -i 's|^listeners: .*|"+listeners+"|' "+settings+"; "+documented(t, "sudo systemctl restart "))
 
 	list := []string{"-b", localBroker, "-L", "-m", "3"}
 	login := []string{"-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=SCRAM-SHA-512", "-Xsasl.username=alice", "-Xsasl.password=" + password}
