@@ -14,9 +14,9 @@ unset SOAK # each part says whether it wants the long variants of its tests
 export ALL_CLIENTS=1
 
 # These mostly wait, so they share the machine. The longest come first.
-shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts differential docker systemd team-tools'
+shared='cluster-clients fast-clients matrix namespace-clients old-tools hosts docker systemd team-tools'
 # These need every core, or measure time.
-alone='kubelet drills power-cuts rates goodput links container mixed tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
+alone='kubelet differential drills power-cuts rates goodput links container mixed tests race go-suite cluster-faults restarts proxy fast-faults fast-latency fast-etcd neighbors other-stores arm64 dist publish floods logincost fetch-cost fuzz'
 rate_seconds=10 fuzz_time=3s
 if [ "$length" = long ]; then
   alone+=' fixed-settings flakes'
