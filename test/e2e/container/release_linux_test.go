@@ -13,7 +13,13 @@ import (
 
 // BenchmarkBesideRelease tells a regression from a change in the machine's speed, when TestMixedLoad has failed. The
 // brokers take turns of two seconds, so such a change hits all alike. The newest release also runs a second time,
-// which shows how much two equal programs differ. Run it with -benchtime=20x.
+// which shows how much two equal programs differ. Run it with -benchtime=24x.
+//
+// Measured with 0.15.0 beside 0.14.0 on 2 cores of an AMD EPYC:
+//
+//	load          busy ratio  of 0.14.0 again  quiet p99, ms  on 0.14.0
+//	cpu-and-disk  1.13        1.02             13             17
+//	disk          0.90        0.99             127            206
 func BenchmarkBesideRelease(b *testing.B) {
 	retention := map[string]string{"segment.bytes": "16777216", "retention.bytes": "33554432"}
 	cpu := container.Clients{ID: container.Busy, Connections: 64, Batch: container.Batch(b, "zstd", 100, 10_000), Configs: retention}

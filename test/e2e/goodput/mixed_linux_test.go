@@ -56,7 +56,8 @@ pools:
 //
 // With 0.13.0 on 2 cores of an AMD EPYC, every record was stored, and only the throttled kafka-go fleet stored
 // copies: 66 of 48,000. The quiet service's p99 was 21 ms, and the broker held up to 266 MiB with its sockets.
-// A p99 can vary by a factor of two between runs.
+// A p99 can vary by a factor of two between runs, and the backfill's rate by a third. To see whether such a gap is
+// the machine's, run BenchmarkBesideRelease in test/e2e/container.
 func TestMixedLoad(t *testing.T) {
 	soak.Only(t)
 	var before, got *mixedResult
