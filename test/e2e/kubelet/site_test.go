@@ -74,7 +74,7 @@ func enter(t *testing.T) *site {
 	s.Publish(registry+"/kaasd:test", kubelet.KaasdImage(s.Run("command -v kaasd")))
 	s.Publish(registry+"/kaasd-sync:test", kubelet.SyncImage(s.Run("command -v kaasd-sync")))
 	s.Publish("gcr.io/etcd-development/etcd:v3.7.5", kubelet.EtcdImage())
-	s.Publish(registry+"/kaasd-backup:latest", kubelet.Image{Programs: []string{"sh", "rm", "mkdir", "flock", "restic", "kaasd"}})
+	s.Publish(registry+"/kaasd-backup:latest", kubelet.Image{Programs: []string{"sh", "rm", "mkdir", "cmp", "flock", "restic", "kaasd"}})
 
 	// The images are stand-ins, so docker does nothing.
 	standIns := t.TempDir()
