@@ -153,6 +153,7 @@ func runMixed(t *testing.T, binary string) *mixedResult {
 	outcomes := wait()
 	result.Stats = c.Stats()
 	result.addAlerts(t, prometheus)
+	result.addGrowth(t, prometheus)
 
 	for _, client := range quiet {
 		result.addService(t, client, numbered.Stored(t, servers, client.Topic))

@@ -22,6 +22,7 @@ type mixedResult struct {
 	busyBatches float64
 	rows        []*row
 	alerts      model.Vector // those that have fired
+	fillsDisk   bool         // the topics grow fast enough for KaasdDiskFilling, on this machine's disk
 }
 
 // row is the result of one kind of client.
@@ -107,11 +108,31 @@ func (r *mixedResult) addAlerts(t *testing.T, prometheus *harness.Prometheus) {
 	}
 }
 
+// addGrowth takes the rate from the topics' sizes, so that space which the broker loses elsewhere explains no alert.
+func (r *mixedResult) addGrowth(t *testing.T, prometheus *harness.Prometheus) {
+	gigabytes := func(expr string) float64 {
+		samples, err := prometheus.Query(expr)
+		if err != nil || len(samples) != 1 {
+			t.Fatalf("%s: got %v, %v; want one sample", expr, samples, err)
+		}
+		return float64(samples[0].Value) / 1e9
+	}
+	hourly := gigabytes(`sum(kaasd_log_size_bytes)`) / mixedLength.Hours()
+	room := gigabytes(`kaasd_disk_free_bytes - kaasd_disk_reserve_bytes`)
+	// The alert looks four hours ahead. The load comes in bursts, so its trend can exceed the average.
+	r.fillsDisk = 5*hourly > room
+	t.Logf("the topics grew by %.1f GB an hour, and the disk has room for %.1f GB", hourly, room)
+}
+
 func (r *mixedResult) wantOnlyExplainedAlerts(t *testing.T) {
+	explained := slices.Clone(explainedAlerts)
+	if r.fillsDisk {
+		explained = append(explained, model.LabelSet{"alertname": "KaasdDiskFilling"})
+	}
 	for _, alert := range r.alerts {
 		labels := model.LabelSet(alert.Metric)
 		explains := func(some model.LabelSet) bool { return labels.Merge(some).Equal(labels) }
-		if !slices.ContainsFunc(explainedAlerts, explains) {
+		if !slices.ContainsFunc(explained, explains) {
 			t.Errorf("got %v, want no such alert from this load", alert.Metric)
 		}
 	}
