@@ -91,7 +91,10 @@ func mixedRounds(length time.Duration) (rounds []round) {
 		}
 	}
 	repeat(fleet{tenant: "backfill", direction: "backfill", limit: "none", size: 32}, time.Second, mixedCycle/4, "kafka-go")
-	repeat(fleet{tenant: "devices", direction: "upload", limit: "none", size: 200}, 30*time.Second, mixedCycle/2, "kafka-go")
+	// kafka-go gives up if a restart meets its first request for metadata. The devices can need 3 s to get past that,
+	// and their uploads take longer than this lead.
+	const lead = 5 * time.Second
+	repeat(fleet{tenant: "devices", direction: "upload", limit: "none", size: 200}, restartAfter-lead, mixedCycle/2, "kafka-go")
 	repeat(fleet{tenant: "queue", direction: "produce", limit: "tenant", size: 16}, 20*time.Second, mixedCycle, "franz-go")
 	// In 20 minutes, kafka-go meets the first restart, and franz-go the second.
 	repeat(fleet{tenant: "throttled", direction: "produce", limit: "tenant"}, 0, mixedCycle,
