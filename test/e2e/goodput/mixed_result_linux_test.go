@@ -118,10 +118,10 @@ func (r *mixedResult) addGrowth(t *testing.T, prometheus *harness.Prometheus) {
 		return float64(samples[0].Value) / 1e9
 	}
 	hourly := gigabytes(`sum(kaasd_log_size_bytes)`) / mixedLength.Hours()
-	room := gigabytes(`kaasd_disk_free_bytes - kaasd_disk_reserve_bytes`)
+	free := gigabytes(`kaasd_disk_free_bytes - kaasd_disk_reserve_bytes`)
 	// The alert looks four hours ahead. The load comes in bursts, so its trend can exceed the average.
-	r.fillsDisk = 5*hourly > room
-	t.Logf("the topics grew by %.1f GB an hour, and the disk has room for %.1f GB", hourly, room)
+	r.fillsDisk = 5*hourly > free
+	t.Logf("the topics grew by %.1f GB an hour, and the disk has %.1f GB free above its reserve", hourly, free)
 }
 
 func (r *mixedResult) wantOnlyExplainedAlerts(t *testing.T) {
